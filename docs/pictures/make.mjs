@@ -1,4 +1,5 @@
 // Lets an agent monitor three simulated clusters, and takes screenshots of its status page and of an e-mail that it sends.
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { post, storm } from "../../tests/agent/browser/alerts.mjs";
@@ -19,8 +20,6 @@ async function simulate(cluster, scenario, speed) {
     name = "${cluster}"
     cluster = "${cluster}"
     nodes = ${JSON.stringify(nodes.split(", ").map((node) => `http://${node}`))}
-    gossip_interval = "5s"
-    metrics_interval = "5s"
     physical_cores = 4
     physical_memory = "16GiB"`;
 }
@@ -50,22 +49,16 @@ async function photograph(name, url, width, height) {
 const browser = await programs.startBrowser();
 try {
   const mailpit = await startMailpit();
-  // After 75 s, a node of `orders` is down, and a disk and the memory of `billing` are almost full.
-  // `payments` stays healthy, because the agent does not read its log.
+  // After an hour, a subscription of `orders` is stalled, and a disk and the memory of `billing` are almost full.
+  // `payments` is still healthy then.
   const agent = await programs.startAgent(`
     [status]
     listen = "127.0.0.1:0"
-    ${await simulate("orders", "cluster-consensus", 2)}
-    ${await simulate("billing", "overview", 6)}
-    ${await simulate("payments", "scavenge-failed", 1)}
+    ${await simulate("orders", "subscription-stalled", 0.15)}
+    ${await simulate("billing", "overview", 0.125)}
+    ${await simulate("payments", "client-leak", 1)}
     [[source]]
     type = "alertmanager"
-
-    # The simulation is faster than real time.
-    [detector.disk-usage]
-    open = { for = "20s" }
-    [detector.core-load]
-    close = { for = "0" }
 
     [[integration]]
     name = "email"
@@ -77,13 +70,15 @@ try {
     to = ["ops@example.com"]
     group_by = ["alertname"]
     group_wait = "1s"`);
+  await setTimeout(59 * 60_000);
   await post(agent, storm(60));
 
   const search = `${mailpit.url}/api/v1/search?query=subject:critical+subject:disk`;
   const findEmail = async () => (await (await fetch(search)).json()).messages[0];
-  const email = await programs.waitFor("the e-mail about the disk", findEmail, 120);
+  const email = await programs.waitFor("the e-mail about the disk", findEmail, 600);
+  await setTimeout(60_000);
   await photograph("issues.png", agent, 1360);
-  await photograph("health.png", `${agent}/clusters/payments`, 1360, 738);
+  await photograph("health.png", `${agent}/clusters/payments`, 1360, 920);
   await photograph("email.png", `${mailpit.url}/view/${email.ID}.html`, 640);
 } finally {
   await browser.close();

@@ -9,7 +9,8 @@ use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
-use tidegate::detect::Ratios;
+use tidegate::detect::internal::{CONSUMER_COUNT, CONSUMER_LISTED};
+use tidegate::detect::{LagReading, Ratios};
 use tidegate::event::internal::{ADVICE, Audience, PLATFORM, SUPPLY};
 use tidegate::event::{Event, Resource, Sample, Signal, time};
 use tidegate::sinks::console::escape;
@@ -92,6 +93,7 @@ struct Run<'a> {
     awaited: BTreeSet<Resource>,
     /// Some samples, such as the expiry of certificates, come with the gossip.
     awaits_gossip: bool,
+    awaits_consumers: bool,
     ratios: Ratios,
 }
 
@@ -105,6 +107,7 @@ impl<'a> Run<'a> {
             is_one_round: duration.is_none(),
             awaited: source.resources().iter().filter_map(node_of).collect(),
             awaits_gossip: source.kurrentdb().is_some_and(|cluster| cluster.gossip_interval().is_some()),
+            awaits_consumers: false,
             ratios: Ratios::standard(),
         }
     }
@@ -128,7 +131,7 @@ impl<'a> Run<'a> {
     }
 
     fn is_complete(&self) -> bool {
-        self.is_one_round && self.awaited.is_empty() && !self.awaits_gossip
+        self.is_one_round && self.awaited.is_empty() && !self.awaits_gossip && !self.awaits_consumers
     }
 
     fn accept(&mut self, signals: Vec<Signal>) -> Vec<Measured> {
@@ -141,6 +144,12 @@ impl<'a> Run<'a> {
             match signal {
                 Signal::Event(Event::Metric(sample))
                     if sample.audience == Audience::Sinks || sample.cluster_state().is_some() => {}
+                Signal::Event(Event::Metric(sample))
+                    if matches!(&*sample.name, CONSUMER_LISTED | CONSUMER_COUNT | LagReading::METRIC) =>
+                {
+                    // The list comes first, and the readings of all consumers follow in one intake.
+                    self.awaits_consumers = &*sample.name == CONSUMER_COUNT && sample.value() > 0.0;
+                }
                 Signal::Event(Event::Metric(sample)) if !matches!(&*sample.name, ADVICE | PLATFORM | SUPPLY) => {
                     samples.push(sample);
                 }

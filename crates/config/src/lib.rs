@@ -146,7 +146,7 @@
 //! | source | keys |
 //! |---|---|
 //! | `host` | `cluster`, `node`, `interval`, `volumes`, `cgroup` |
-//! | `kurrentdb` | `cluster`, `nodes`, `credentials = { username, password }` or `bearer_token`, `ca_file`, `client_certificate`, `client_key`, `allow_http`, `runs_on`, `original_names`; for gossip `gossip`, `gossip_interval`, `confirm`, `discover`, `expected_nodes`; for metrics `metrics`, `metrics_interval`, `include`, `exclude`, `physical_cores`, `physical_memory` |
+//! | `kurrentdb` | `cluster`, `nodes`, `credentials = { username, password }` or `bearer_token`, `ca_file`, `client_certificate`, `client_key`, `allow_http`, `runs_on`, `original_names`, `consumer`, `parked_reasons`; for gossip `gossip`, `gossip_interval`, `confirm`, `discover`, `expected_nodes`; for metrics `metrics`, `metrics_interval`, `include`, `exclude`, `physical_cores`, `physical_memory` |
 //! | `tail` | `path` (a file, folder or pattern), `cluster`, `node`, `format` (`"kurrentdb"`, `"json"`, `"text"`), `container_logs`, `join_stack_traces`, `min_level`, `from` (first start at the `"end"` or the `"beginning"`), `interval`; for KurrentDB `series` (`"log"`, `"log-err"`, `"log-stats"`); for JSON `fields = { time, level, message, exception }`; for text `start`, a regular expression for the first line of a record |
 //!
 //! The keys of a sink are the fields of the settings type in its crate. [`Registry::schema`] returns all keys.

@@ -138,8 +138,9 @@ impl Detector for ConsumerLagging {
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         let pending = |(resource, progress): (&Resource, &Progress)| {
             let (problem, reading) = progress.pending.as_ref()?;
-            let details = self.settings.details(resource, *problem, reading);
             // It is too early to state why the consumer is behind.
+            let assumed = if *problem == Problem::Ahead { *problem } else { Problem::FallingBehind };
+            let details = self.settings.details(resource, assumed, reading);
             let behind = || format!("{} is {}", capitalized(&resource.to_string()), reading.lag);
             let summary = if *problem == Problem::Ahead { details.summary } else { behind() };
             Some(PendingIssue::new(resource.clone(), details.severity, summary))

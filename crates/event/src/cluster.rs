@@ -53,6 +53,13 @@ pub enum Commits {
     },
 }
 
+impl Commits {
+    /// Returns whether a write waits, and only a later round can show whether that is a fault.
+    pub fn is_undecided(&self) -> bool {
+        matches!(self, Self::Waiting { waited, .. } if waited.is_zero())
+    }
+}
+
 /// A difference between two gossip rounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]

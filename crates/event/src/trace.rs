@@ -16,6 +16,8 @@ pub struct Trace(Vec<(u32, f32)>);
 pub struct Resolution {
     /// The time of which only the worst value stays.
     pub step: u32,
+    /// The start of any step.
+    pub origin: DateTime<Utc>,
     /// The age at which a value is removed.
     pub length: u32,
     /// Whether lower values are worse.
@@ -24,7 +26,7 @@ pub struct Resolution {
 
 impl Resolution {
     /// Keeps a value of each second for ever.
-    pub const FULL: Self = Self { step: 1, length: u32::MAX, keeps_lowest: false };
+    pub const FULL: Self = Self { step: 1, origin: DateTime::UNIX_EPOCH, length: u32::MAX, keeps_lowest: false };
 }
 
 impl Trace {
@@ -37,7 +39,8 @@ impl Trace {
         }
         // The first point of a line keeps its time.
         let is_movable = matches!(self.0[..], [.., (_, before), _] if !before.is_nan());
-        let is_same_step = |time: u32| time >= at || (is_movable && time / resolution.step == at / resolution.step);
+        let step = |time: u32| time.saturating_sub(seconds(resolution.origin)) / resolution.step;
+        let is_same_step = |time: u32| time >= at || (is_movable && step(time) == step(at));
         if let Some(last) = self.0.last_mut().filter(|(time, last)| !last.is_nan() && is_same_step(*time)) {
             if if resolution.keeps_lowest { value <= last.1 } else { value >= last.1 } {
                 *last = (at.max(last.0), value);
@@ -62,12 +65,21 @@ impl Trace {
         }
     }
 
-    /// Removes the middle one of the last three values if they are equal, so that a constant needs two points.
+    /// Removes the middle one of three equal values before the last one, which a worse value may still replace.
     pub fn compact(&mut self) {
-        if matches!(self.0[..], [.., (_, a), (_, b), (_, c)] if a.to_bits() == b.to_bits() && b.to_bits() == c.to_bits())
+        if matches!(self.0[..], [.., (_, a), (_, b), (_, c), _] if a.to_bits() == b.to_bits() && b.to_bits() == c.to_bits())
         {
-            self.0.swap_remove(self.0.len() - 2);
+            self.0.remove(self.0.len() - 3);
         }
+    }
+
+    /// Returns a copy that ends with the latest value, even if that is not the worst one of its step.
+    pub fn ending_with(&self, at: DateTime<Utc>, value: f64) -> Self {
+        let mut copy = self.clone();
+        if self.0.last().is_some_and(|(_, last)| !last.is_nan()) {
+            copy.add(at, value, Resolution::FULL);
+        }
+        copy
     }
 
     /// Returns the part from `start` on.
@@ -80,7 +92,7 @@ impl Trace {
     pub fn continue_with(&mut self, recent: &Self) {
         let last = self.0.last().map(|(at, _)| *at);
         // After a restart, the two do not overlap.
-        if recent.0.first().zip(last).is_some_and(|((first, _), last)| *first > last.saturating_add(LATE)) {
+        if recent.0.first().zip(last).is_some_and(|((first, _), last)| *first > last) {
             self.interrupt();
         }
         for &(at, value) in recent.0.iter().filter(|(at, _)| Some(*at) >= last) {
@@ -177,10 +189,10 @@ mod tests {
     }
 
     #[test]
-    fn spike_keeps_its_time_and_a_constant_needs_two_points() {
-        let resolution = Resolution { step: 60, length: 600, keeps_lowest: false };
+    fn spike_keeps_its_time_and_a_constant_needs_few_points() {
+        let resolution = Resolution { step: 60, length: 600, ..Resolution::FULL };
         let spike = trace(0..1_200, resolution, |at| if at == 930 { 9.0 } else { 1.0 });
-        assert_eq!(json(&spike), "[[540,1.0],[890,1.0],[930,9.0],[1010,1.0],[1190,1.0]]");
+        assert_eq!(json(&spike), "[[540,1.0],[890,1.0],[930,9.0],[1010,1.0],[1130,1.0],[1190,1.0]]");
     }
 
     #[test]

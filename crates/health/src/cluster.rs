@@ -1,5 +1,6 @@
 //! Combines the readings, issues and coverage of each cluster.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use crate::nodes::{self, Node};
 use crate::verdict::{Problem, Verdict};
 
 /// The most problems in [`Details`].
-const MAX_ISSUES: usize = 100;
+pub(crate) const MAX_ISSUES: usize = 100;
 
 /// A cluster with its nodes.
 #[derive(Debug, Serialize)]
@@ -98,16 +99,28 @@ impl<'a> Reader<'a> {
         clusters
     }
 
-    /// Returns the names and parts of the clusters, the highest severity first.
+    /// Returns the names and parts of the clusters, the highest severity that is not muted first.
     pub fn by_urgency(&self) -> Vec<(Name, Parts<'a>)> {
         // The checks and rules of a cluster without readings give it no verdict.
         let measured = self.all().into_iter().filter(|(_, parts)| !parts.nodes.is_empty());
         let mut all: Vec<_> = measured.filter_map(|(name, parts)| Some((name?, parts))).collect();
-        let current = |parts: &Parts<'_>| {
-            parts.issues.iter().filter(|issue| !issue.is_recovered()).map(|issue| issue.severity).max()
-        };
-        all.sort_by_cached_key(|(_, parts)| rank(current(parts)));
+        all.sort_by_cached_key(|(_, parts)| {
+            let mut current: Vec<_> = parts.issues.iter().filter(|issue| !issue.is_recovered()).collect();
+            current.sort_by_key(|issue| rank(Some(issue.severity)));
+            // Matching is costly, so further issues count as not muted.
+            let loud =
+                current.into_iter().enumerate().find(|(index, issue)| *index >= MAX_ISSUES || !self.is_muted(issue));
+            (rank(loud.map(|(_, issue)| issue.severity)), rank(parts.severity()))
+        });
         all
+    }
+
+    fn is_muted(&self, issue: &IssueEvent) -> bool {
+        let labels = LazyCell::new(|| issue.label_view());
+        self.snapshot
+            .mutes
+            .iter()
+            .any(|mute| mute.is_active(self.now) && mute.matcher.holds_episode(issue, &labels, None))
     }
 
     pub fn details(&self, name: Option<Name>, mut parts: Parts<'_>, pending: Vec<(Name, PendingIssue)>) -> Details {
@@ -120,6 +133,9 @@ impl<'a> Reader<'a> {
         let (subscriptions, projections): (Vec<_>, Vec<_>) =
             consumers.into_iter().partition(|consumer| consumer.stream.is_some());
         let (mut problems, mut observations) = Problem::list(&parts.issues, pending, &cluster);
+        for (problem, issue) in problems.iter_mut().zip(&parts.issues).take(MAX_ISSUES) {
+            problem.muted = self.is_muted(issue);
+        }
         let not_watched = not_watched(snapshot, &cluster);
         // After a reload, the readings are those of the former router, and the detectors have no data yet.
         let is_assessed =
@@ -129,13 +145,6 @@ impl<'a> Reader<'a> {
         let consumers = lags::list(handle.readings(), cluster.name.as_ref(), &parts.issues, now);
         let verdict = Verdict::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
         problems.truncate(MAX_ISSUES);
-        for (problem, issue) in problems.iter_mut().zip(&parts.issues) {
-            let labels = issue.label_view();
-            problem.muted = snapshot
-                .mutes
-                .iter()
-                .any(|mute| mute.is_active(now) && mute.matcher.holds_episode(issue, &labels, None));
-        }
         problems.sort_by_key(|problem| problem.recovered);
         observations.truncate(MAX_ISSUES);
         let figures = handle.readings().figures(cluster.name.as_ref(), now);

@@ -23,6 +23,8 @@ const VALUES: u32 = 30;
 pub struct PostMortem {
     last: IssueEvent,
     worst: IssueEvent,
+    worst_at: Option<DateTime<Utc>>,
+    recipients: String,
     evidence: Evidence,
     story: Vec<StoryEntry>,
     /// The whole timeline of the cluster.
@@ -44,6 +46,8 @@ impl PostMortem {
         let recap = records.recaps(&[last.episode]).await?.remove(&last.episode).unwrap_or_default();
         let cluster = last.key.resource().cluster.as_deref().unwrap_or_default();
         Ok(Self {
+            worst_at: recap.worst.as_ref().map(|worst| worst.at),
+            recipients: String::new(),
             worst: recap.at_worst(last.clone()),
             evidence: records.evidence(last.episode).await?.unwrap_or_default(),
             story: records.stories(slice::from_ref(&last), mutes).await?.pop().unwrap_or_default(),
@@ -51,6 +55,12 @@ impl PostMortem {
             last,
             now,
         })
+    }
+
+    /// Adds a sentence on who was notified, also through a group, or why nobody was.
+    #[must_use]
+    pub fn with_recipients(self, recipients: String) -> Self {
+        Self { recipients, ..self }
     }
 
     fn end(&self) -> DateTime<Utc> {
@@ -74,8 +84,13 @@ impl PostMortem {
                     format!("not yet, open for {duration}")
                 },
             ),
-            ("At its worst", worst.cause.clone()),
-            (if last.is_closed() { "At its end" } else { "Last state" }, last.cause.clone()),
+            ("At its start", evidence.opening.clone()),
+            ("At its worst", self.worst_at.map(|at| format!("{} ({})", worst.cause, time(at))).unwrap_or_default()),
+            (
+                if last.is_closed() { "At its end" } else { "Last update" },
+                format!("{} ({})", last.cause, time(last.at)),
+            ),
+            ("Recipients", self.recipients.clone()),
             ("Cluster writes", evidence.writes.as_ref().and_then(|writes| self.impact(writes)).unwrap_or_default()),
             ("Suggested remedy", last.remedy.to_string()),
             ("Database version", Vec::from_iter(versions).join(", ")),
@@ -98,9 +113,17 @@ impl PostMortem {
         {
             return Some(format!("none were measured from {} to {} ({})", time(from), time(to), span(to - from)));
         }
-        let rates = lines.iter().flatten().filter(|(at, _)| *at >= self.last.opened_at).map(|(_, rate)| *rate);
-        let (lowest, highest) = (rates.clone().reduce(f64::min)?, rates.reduce(f64::max)?);
-        Some(format!("between {} and {} while the issue was open", writes.text(lowest), writes.text(highest)))
+        let during: Vec<_> = lines.into_iter().flatten().filter(|(at, _)| *at >= self.last.opened_at).collect();
+        let mut range = [f64::min, f64::max]
+            .map(|select| writes.text(during.iter().map(|(_, rate)| *rate).reduce(select).unwrap_or_default()))
+            .to_vec();
+        range.dedup();
+        Some(format!(
+            "{} in the measurements from {} to {}",
+            range.join(" to "),
+            time(during.first()?.0),
+            time(during.last()?.0)
+        ))
     }
 
     fn write_timeline(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -115,10 +138,22 @@ impl PostMortem {
             let severity = start.severity.filter(|_| overlaps)?.to_string();
             Some([time(start.at), end.map_or("not yet".to_owned(), time), severity, start.summary.clone()])
         });
-        table(f, "Related issues", ["Opened", "Resolved", "Severity", "Summary"], related)?;
-        let entries = self.timeline.iter().filter(|entry| !is_early(entry.at) && !is_late(entry.at)).map(|entry| {
-            let details = entry.details.as_ref().filter(|_| entry.kind != TimelineKind::Opened);
-            let text = details.map_or(entry.summary.clone(), |details| format!("{} ({details})", entry.summary));
+        table(f, "Related issues", ["Opened", "Resolved", "Highest severity", "Worst or last state"], related)?;
+        let mut entries: Vec<_> =
+            self.timeline.iter().filter(|entry| !is_early(entry.at) && !is_late(entry.at)).collect();
+        let is_own = |entry: &TimelineEntry| entry.episode == Some(self.last.episode);
+        // The entries of other issues and the notifications are the first to be left out.
+        entries.sort_by_key(|entry| (!is_own(entry), entry.name.is_some()));
+        let listed = entries.len().min(ROWS);
+        entries[..listed].sort_by_key(|entry| (entry.at, entry.kind));
+        let entries = entries.into_iter().map(|entry| {
+            let text = match &entry.details {
+                _ if is_own(entry) && entry.kind == TimelineKind::Opened && !self.evidence.opening.is_empty() => {
+                    self.evidence.opening.clone()
+                }
+                Some(details) => format!("{} ({details})", entry.summary),
+                None => entry.summary.clone(),
+            };
             [time(entry.at), entry.kind.label().to_owned(), text]
         });
         table(f, "Timeline", ["Time", "Event", "Description"], entries)
@@ -142,7 +177,7 @@ impl PostMortem {
     fn write_log(&self, f: &mut Formatter<'_>) -> fmt::Result {
         writeln!(f, "\n## Log around the start\n")?;
         if self.evidence.lines.is_empty() {
-            writeln!(f, "tidegate has no log lines from that time.")?;
+            writeln!(f, "No log lines were saved with this issue.")?;
         }
         // Unlike a fenced block, an indented one cannot be ended by its content.
         for line in &self.evidence.lines {
@@ -161,7 +196,7 @@ impl fmt::Display for PostMortem {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         self.write_summary(f)?;
         let Evidence { nodes, changes, .. } = &self.evidence;
-        for (title, nodes) in [("Nodes at the start", nodes), ("Node changes", changes)] {
+        for (title, nodes) in [("Nodes", nodes), ("Node changes", changes)] {
             let rows = nodes.iter().map(|node| {
                 [
                     time(node.at),

@@ -9,7 +9,7 @@ use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, Name, Presence, Resource, Severity};
 use tidegate_router::{CoverageLine, PendingIssue};
 
-use crate::cluster::{Cluster, rank};
+use crate::cluster::{Cluster, MAX_ISSUES, rank};
 use crate::format::optional_time;
 use crate::lags::ConsumerLag;
 use crate::nodes::Health;
@@ -151,7 +151,13 @@ impl Verdict {
             unknown("no node can be read")
         } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
             let noun = if problems.len() == 1 { "problem" } else { "problems" };
-            (HealthState::Problem, format!("Cluster {name} has {} {noun}.", problems.len()))
+            let muted = match problems.iter().filter(|problem| problem.muted).count() {
+                0 => String::new(),
+                count if problems.len() > MAX_ISSUES => format!(" At least {count} of them are muted."),
+                1 => " 1 is muted.".to_owned(),
+                count => format!(" {count} are muted."),
+            };
+            (HealthState::Problem, format!("Cluster {name} has {} {noun}.{muted}", problems.len()))
         } else if let Some(reason) = cluster.state.as_deref().and_then(unknown_membership) {
             unknown(&reason)
         } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {

@@ -108,8 +108,7 @@ impl Streams {
     /// Deletes a stream permanently.
     pub fn tombstone(&mut self, stream: &str) {
         let stream = self.stream(stream);
-        // A link to the tombstone itself still resolves.
-        stream.first = i64::MAX.unsigned_abs();
+        stream.first = u64::MAX;
         stream.has_tombstone = true;
     }
 

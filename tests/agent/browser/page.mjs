@@ -382,6 +382,14 @@ describe("10,000 alerts that form no groups", () => {
   });
 });
 
+visit(direct, "a chart shows the value under a finger", async (page) => {
+  await page.getByRole("link", { name: "Cluster orders has" }).first().click();
+  const chart = page.getByRole("img", { name: /^memory: / }).first();
+  const box = (await chart.boundingBox()) ?? assert.fail("no chart");
+  await chart.tap({ position: { x: box.width - 2, y: 10 } });
+  assert.match(await page.locator(".pointer").innerText(), /^\d\d:\d\d:\d\d: [\d.]+ %/);
+}, { viewport: SCREENS.phone, hasTouch: true });
+
 visit(direct, "the first paint is at most 100 ms later than that of an empty page", async (page) => {
   let empty = Infinity;
   let issues = Infinity;

@@ -25,7 +25,8 @@ async fn all_places_show_refused_metrics_and_the_missing_log() {
     agent.wait_until_started().await;
     wait_until("a second failure", || site.succeed(&["status"]).contains("kurrentdb: degraded")).await;
     site.succeed(&["mute", "--cluster", "orders", "--for", "1h", "--reason", "Upgrade"]);
-    let status = site.succeed(&["status"]);
+    assert_contains(&site.succeed(&["status"]), &["are not watched. Use --all"]);
+    let status = site.succeed(&["status", "--all"]);
     assert_contains(&status, &expected);
     assert_contains(&status, &["ops: not tried yet", "Muted:\n"]);
 

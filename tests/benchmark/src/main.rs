@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
 
 mod alerts;
+mod consumers;
 mod failover;
 mod floor;
 mod http;
@@ -17,12 +18,13 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 14] = [
+const PARTS: [&str; 15] = [
     "logs",
     "long",
     "recovery",
     "forward",
     "metrics",
+    "consumers",
     "same-rules",
     "rules",
     "burst",
@@ -60,6 +62,7 @@ async fn run(part: &str) {
         "recovery" => logs::recovery::compare().await,
         "forward" => metrics::forward::compare().await,
         "metrics" => metrics::compare().await,
+        "consumers" => consumers::measure().await,
         "same-rules" => rules::same::compare().await,
         "rules" => rules::compare().await,
         "burst" => alerts::burst().await,

@@ -121,7 +121,8 @@ async fn measure(mut plan: Plan, clusters: Vec<KurrentDb>) -> Result<Vec<HealthR
 }
 
 async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Failure> {
-    let (inspection, ()) = join(timeout(DURATION, cluster.clone().without_metrics().inspect()), sleep(DURATION)).await;
+    let (inspection, ()) =
+        join(timeout(DURATION, cluster.clone().without_metrics().without_consumers().inspect()), sleep(DURATION)).await;
     let advice = inspection.unwrap_or_default().advice;
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
 }

@@ -15,6 +15,8 @@ use crate::{Records, RouterError};
 #[serde(default)]
 #[doc(hidden)]
 pub struct Evidence {
+    /// Its first summary; empty if the recording began later.
+    pub opening: String,
     /// The value that opened it.
     pub value: Option<Course>,
     /// The writes of its cluster.

@@ -55,7 +55,11 @@ pub fn title(metric: &str) -> String {
 
 /// Returns the title of a metric on the page of an issue. A rule keeps the name that its author has chosen.
 pub fn title_in(issue: &IssueEvent, metric: &str) -> String {
-    if Kind::of(&issue.key).is_some() || metric.starts_with("tidegate.") { title(metric) } else { metric.to_owned() }
+    if Kind::of(&issue.key).is_some() || metric.starts_with("tidegate.") || metric == "log.lines" {
+        title(metric)
+    } else {
+        metric.to_owned()
+    }
 }
 
 /// Returns the resource and the metric that show the course of an issue.

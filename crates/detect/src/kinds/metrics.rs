@@ -71,8 +71,8 @@ pub const STOPPED_ENABLED: &str = "Stopped (Enabled)";
 /// The age of the oldest event that the consumer in the label `consumer` has not handled, or 0.
 pub const CONSUMER_LAG: &str = "kurrentdb.consumer_lag_seconds";
 /// An entry in the list of configured consumers.
-pub const CONSUMER_LISTED: &str = "kurrentdb.consumer_listed";
+pub const CONSUMER_LISTED: &str = "tidegate.consumer_listed";
 /// The end of that list.
-pub const CONSUMER_COUNT: &str = "kurrentdb.consumer_count";
+pub const CONSUMER_COUNT: &str = "tidegate.consumer_count";
 /// The sentences about why a subscription has parked messages, in the label `reason`.
 pub const PARKED_REASON: &str = "kurrentdb.persistent_sub_parked_reason";

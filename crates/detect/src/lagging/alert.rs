@@ -47,12 +47,16 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
 fn cause(problem: Problem, reading: &LagReading) -> String {
     let stream = &reading.stream;
     match &reading.lag {
-        Lag::Ahead { checkpoint, end } => format!("Its checkpoint {checkpoint} is beyond the end of {stream}, {end}."),
+        Lag::Ahead { checkpoint, end } => {
+            format!("Its checkpoint {checkpoint} is beyond the end of {stream}, which ends at {end}.")
+        }
         Lag::Behind { checkpoint, event, age, done_in } => {
             let progress = match (problem, checkpoint, done_in) {
                 (Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
                 (Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
-                (_, _, Some(time)) => format!("At this rate, the consumer needs about {}", elapsed(to_ms(*time))),
+                (_, _, Some(time)) => {
+                    format!("At this rate, the consumer needs about {} to catch up", elapsed(to_ms(*time)))
+                }
                 _ => format!("The checkpoint in {stream} advances, but too slowly"),
             };
             let (age, threshold) = (elapsed(to_ms(*age)), duration(reading.max_lag));

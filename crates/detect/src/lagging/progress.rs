@@ -8,8 +8,12 @@ use super::{Lag, LagReading};
 use crate::clock::to_ms;
 use crate::resources::State;
 
-/// The longest time for which a problem other than a stop must last.
+/// The longest time for which a consumer must fall behind.
 const CONFIRM: i64 = 120_000;
+/// The same for a checkpoint beyond the end. New events soon hide that problem.
+const CONFIRM_AHEAD: i64 = 30_000;
+/// The time that a consumer has after the last reading of a short outage. A long one resets all timers.
+const RECONNECT: i64 = 45_000;
 /// The variation in the time between two readings.
 const JITTER: i64 = 1_000;
 
@@ -69,10 +73,12 @@ impl Progress {
             Lag::Ahead { .. } => {
                 let since = self.timers.ahead_since.unwrap_or(at);
                 self.timers = Timers { ahead_since: Some(since), ..Timers::default() };
-                verdict(Problem::Ahead, at - since, max_lag.min(CONFIRM))
+                verdict(Problem::Ahead, at - since, max_lag.min(CONFIRM_AHEAD))
             }
             Lag::Outage => {
-                self.reset();
+                let waiting_since = self.timers.waiting_since.map(|since| since.max(at + RECONNECT - max_lag));
+                self.timers = Timers { checkpoint: self.timers.checkpoint, waiting_since, ..Timers::default() };
+                self.pending = None;
                 Verdict::Undecided
             }
             Lag::Scanning { .. } | Lag::Unreadable => Verdict::Undecided,

@@ -103,7 +103,7 @@ impl fmt::Display for Lag {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Behind { age, done_in: Some(time), .. } => {
-                write!(f, "{} behind, catching up in about {}", elapsed(to_ms(*age)), elapsed(to_ms(*time)))
+                write!(f, "{} behind, catching up, done in about {}", elapsed(to_ms(*age)), elapsed(to_ms(*time)))
             }
             Self::Behind { age, .. } if age.as_secs() > 0 => write!(f, "{} behind", elapsed(to_ms(*age))),
             Self::None | Self::Behind { .. } => f.write_str("up to date"),

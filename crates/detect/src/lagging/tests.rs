@@ -31,7 +31,7 @@ fn stopped_consumer_is_an_error_until_it_catches_up() {
     let mut detector = detector();
     let opened = play(&mut detector, 0..330, |t| if t < 10 { Lag::None } else { behind(7, t - 10, false) });
     assert_eq!((opened[0].at, details(&opened[0]).severity), (at(315), Severity::Error));
-    assert!(details(&opened[0]).summary.ends_with("has stopped and is 5 min behind"), "{opened:?}");
+    assert!(details(&opened[0]).summary.ends_with("has stopped and is 5 min 5 s behind"), "{opened:?}");
     assert!(cause(&opened[0]).contains("8@order-1"));
     let gaining = play(&mut detector, 330..345, |_| behind(9, 310, true));
     assert_eq!(details(&gaining[0]).severity, Severity::Warning);
@@ -54,7 +54,7 @@ fn lookalikes_open_nothing() {
     quiet("a short moment beyond the end", |t| if t == 60 { Lag::Ahead { checkpoint: 9, end: 8 } } else { Lag::None });
     quiet("an outage", |t| match t {
         270..300 => Lag::Outage,
-        ..500 => behind(1, t, false),
+        ..330 => behind(1, t, false),
         _ => Lag::None,
     });
 }
@@ -71,10 +71,16 @@ fn flaky_store_and_restart_do_not_hide_a_stop() {
 }
 
 #[test]
+fn short_outages_do_not_hide_a_stop() {
+    let findings = play(&mut detector(), 0..400, |t| if t % 60 == 45 { Lag::Outage } else { behind(7, t, false) });
+    assert_eq!(findings[0].at, at(330));
+}
+
+#[test]
 fn checkpoint_beyond_the_end_is_an_error() {
     let findings =
         play(&mut detector(), 0..600, |t| if t < 500 { Lag::Ahead { checkpoint: 90, end: 8 } } else { Lag::None });
-    assert_eq!((findings[0].at, details(&findings[0]).severity), (at(120), Severity::Error));
+    assert_eq!((findings[0].at, details(&findings[0]).severity), (at(30), Severity::Error));
     assert!(cause(&findings[1]).contains("has skipped events"));
 }
 

@@ -542,7 +542,7 @@ impl Issues {
                 effects.events.push(event);
             } else if let Some(delayed) = self.ledger.delayed(&key, at) {
                 // The worst value often lies between two events.
-                self.recaps.observe(&delayed);
+                self.recaps.observe_delayed(&delayed);
                 self.evidence.add_values(&delayed);
             }
         }

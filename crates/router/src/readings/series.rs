@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use chrono::{DateTime, DurationRound as _, TimeDelta, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::Sample;
 use tidegate_event::internal::{Resolution, Trace};
 
 /// The time between two points of a history.
 const STEP: TimeDelta = TimeDelta::minutes(2);
-const TRACE: Resolution = Resolution { step: 60, length: 3_600, keeps_lowest: false };
+const TRACE: Resolution = Resolution { step: 60, length: 3_600, ..Resolution::FULL };
 const LENGTH: TimeDelta = TimeDelta::hours(1);
 /// A shorter pause is never a gap, so a history has at most 60 points.
 const MIN_GAP: TimeDelta = TimeDelta::minutes(1);
@@ -18,6 +18,8 @@ const MIN_GAP: TimeDelta = TimeDelta::minutes(1);
 pub(super) struct Series {
     pub(super) last: Sample,
     trace: Trace,
+    /// The time of the first sample.
+    origin: DateTime<Utc>,
     /// From the last sample before each gap to the first one after it.
     pub(super) gaps: VecDeque<Range<DateTime<Utc>>>,
     /// The usual time between two samples; `None` before the second one.
@@ -28,7 +30,7 @@ impl Series {
     pub(super) fn new(sample: &Sample) -> Self {
         let mut trace = Trace::default();
         trace.add(sample.at, sample.value(), TRACE);
-        Self { last: sample.clone(), trace, gaps: VecDeque::new(), interval: None }
+        Self { last: sample.clone(), trace, origin: sample.at, gaps: VecDeque::new(), interval: None }
     }
 
     pub(super) fn add(&mut self, sample: &Sample) {
@@ -45,7 +47,7 @@ impl Series {
             self.interval = Some(pause.min(interval.clamp(MIN_GAP / 4, LENGTH) * 2));
         }
         while self.gaps.pop_front_if(|gap| sample.at - gap.end >= LENGTH).is_some() {}
-        self.trace.add(sample.at, value, TRACE);
+        self.trace.add(sample.at, value, Resolution { origin: self.origin, ..TRACE });
         // Samples of one measurement differ in their labels, such as the queue.
         if sample.at > self.last.at || (sample.at == self.last.at && value > self.last.value()) {
             self.last = sample.clone();
@@ -54,14 +56,14 @@ impl Series {
 
     /// Returns the highest value of each minute, and the last one.
     pub(super) fn trace(&self) -> Trace {
-        let mut trace = self.trace.clone();
-        trace.add(self.last.at, self.last.value(), Resolution::FULL);
-        trace
+        self.trace.ending_with(self.last.at, self.last.value())
     }
 
     /// Returns the highest value of each two minutes. A gap also begins a new point.
     pub(super) fn history(&self) -> Vec<(DateTime<Utc>, f64)> {
-        let start = |at: DateTime<Utc>| at.duration_trunc(STEP).unwrap_or(at);
+        let start = |at: DateTime<Utc>| {
+            at - TimeDelta::seconds((at.timestamp() - self.origin.timestamp()) % STEP.num_seconds())
+        };
         let mut points = Vec::new();
         for line in self.trace.lines() {
             for step in line.chunk_by(|a, b| start(a.0) == start(b.0)) {

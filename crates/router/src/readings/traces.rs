@@ -15,15 +15,24 @@ use super::KEEP;
 
 /// The limit for the memory: about 35 MB.
 const MAX_TRACES: usize = 50_000;
+/// The shortest time over which the write rate is averaged. It exceeds the step, so that no rate is dropped.
+const RATE_OVER: TimeDelta = TimeDelta::seconds(12);
 /// A longer time without a value is a gap.
 const GAP: TimeDelta = TimeDelta::minutes(3);
 
 #[derive(Debug, Default)]
 pub(super) struct Traces {
-    /// By resource and metric: the unit and the values.
-    all: HashMap<(Resource, &'static str), (&'static str, Trace)>,
+    /// By resource and metric.
+    all: HashMap<(Resource, &'static str), Values>,
     /// The leader of each cluster that commits writes.
     leaders: HashMap<Option<Name>, Leader>,
+}
+
+#[derive(Debug)]
+struct Values {
+    unit: &'static str,
+    trace: Trace,
+    last: (DateTime<Utc>, f64),
 }
 
 #[derive(Debug)]
@@ -35,15 +44,23 @@ struct Leader {
 impl Traces {
     pub(super) fn course(&self, resource: &Resource, metric: &str) -> Option<Course> {
         let known = [WRITES, LIVE_NODES, COMMIT_WAIT, FAILED_CALLS, CONSUMER_LAG, BACKLOG, PARKED, PROGRESS];
-        let (unit, trace) = self.all.get(&(resource.clone(), known.into_iter().find(|name| *name == metric)?))?;
-        Some(Course { metric: metric.into(), unit: (*unit).into(), limit: None, points: trace.clone() })
+        let Values { unit, trace, last } =
+            self.all.get(&(resource.clone(), known.into_iter().find(|name| *name == metric)?))?;
+        Some(Course {
+            metric: metric.into(),
+            unit: (*unit).into(),
+            limit: None,
+            points: trace.ending_with(last.0, last.1),
+        })
     }
 
     pub(super) fn add_round(&mut self, cluster: &Resource, state: &ClusterState, at: DateTime<Utc>) {
         let live = state.nodes.iter().filter(|node| node.is_alive()).count();
         let waited = if let Commits::Waiting { waited, .. } = state.commits { waited } else { Duration::ZERO };
         self.add(cluster.clone(), (LIVE_NODES, "{node}"), at, live as f64);
-        self.add(cluster.clone(), (COMMIT_WAIT, "s"), at, waited.as_secs() as f64);
+        if !state.commits.is_undecided() {
+            self.add(cluster.clone(), (COMMIT_WAIT, "s"), at, waited.as_secs() as f64);
+        }
         let former = self.leaders.remove(&cluster.cluster);
         if let Some(leader) = state.leader().filter(|_| waited.is_zero()) {
             let same = former.filter(|former| former.name == leader.name);
@@ -61,10 +78,12 @@ impl Traces {
             .leaders
             .get_mut(&sample.resource.cluster)
             .filter(|leader| sample.resource.node.as_ref() == Some(&leader.name));
-        let Some((earlier, count)) = leader.and_then(|leader| leader.written.replace((sample.at, sample.value())))
-        else {
+        let Some(leader) = leader else { return };
+        let (earlier, count) = *leader.written.get_or_insert((sample.at, sample.value()));
+        if (sample.at - earlier).abs() < RATE_OVER {
             return;
-        };
+        }
+        leader.written = Some((sample.at, sample.value()));
         if sample.at > earlier && sample.value() >= count {
             let rate = (sample.value() - count) / (sample.at - earlier).as_seconds_f64();
             self.add(in_cluster(sample, None), (WRITES, "events/s"), sample.at, rate);
@@ -99,22 +118,24 @@ impl Traces {
     }
 
     pub(super) fn expire(&mut self, now: DateTime<Utc>) {
-        self.all.retain(|_, (_, trace)| trace.last_at().is_some_and(|at| now - at <= KEEP));
+        self.all.retain(|_, values| now - values.last.0 <= KEEP);
         self.leaders.retain(|cluster, _| {
             self.all.contains_key(&(Resource { cluster: cluster.clone(), ..Resource::new() }, LIVE_NODES))
         });
     }
 
     fn add(&mut self, resource: Resource, (metric, unit): (&'static str, &'static str), at: DateTime<Utc>, value: f64) {
-        let step = if resource.node.is_none() && resource.part.is_none() { 15 } else { 60 };
+        let step = if resource.node.is_none() && resource.part.is_none() { 10 } else { 60 };
         let key = (resource, metric);
         if self.all.len() >= MAX_TRACES && !self.all.contains_key(&key) {
             return;
         }
-        let (_, trace) = self.all.entry(key).or_insert((unit, Trace::default()));
+        let Values { trace, last, .. } =
+            self.all.entry(key).or_insert(Values { unit, trace: Trace::default(), last: (at, value) });
+        *last = (at, value);
         trace.interrupt_after(GAP, at);
         let keeps_lowest = matches!(metric, WRITES | LIVE_NODES | PROGRESS);
-        trace.add(at, value, Resolution { step, length: 3_600, keeps_lowest });
+        trace.add(at, value, Resolution { step, length: 3_600, keeps_lowest, ..Resolution::FULL });
         trace.compact();
     }
 }

@@ -17,9 +17,11 @@ use super::texts::{self, Unit};
 
 /// The shortest time between findings that only change the value. Their texts are costly.
 const REPORT_INTERVAL: i64 = 60_000;
+/// The share by which a new extreme must differ to be reported at once, so that the issue records its worst value.
+const CLEARLY_WORSE: f64 = 0.05;
 
 /// Coarse, because a rule can have many series: they need at most 16 points each.
-const TRACE: Resolution = Resolution { step: 150, length: 1_800, keeps_lowest: false };
+const TRACE: Resolution = Resolution { step: 150, length: 1_800, ..Resolution::FULL };
 
 /// Its serialized form is its progress.
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,11 +74,13 @@ struct Issue {
     is_critical: bool,
     /// Whether the last finding had a value that would close the issue.
     is_normal: bool,
+    /// The largest reported distance beyond the limit.
+    worst: f64,
 }
 
 impl Issue {
     fn new(began: i64) -> Self {
-        Self { began, reported: None, stale: None, is_critical: false, is_normal: false }
+        Self { began, reported: None, stale: None, is_critical: false, is_normal: false, worst: 0.0 }
     }
 }
 
@@ -282,11 +286,13 @@ impl Series {
         let is_due = issue.reported.is_none_or(|(reported, reported_at)| {
             let has_changed = reported.total_cmp(&value.number).is_ne();
             (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL)
+                || open.excess(value.number) > issue.worst + reported.abs() * CLEARLY_WORSE
                 || (issue.is_critical, issue.is_normal) != (is_critical, is_normal)
         });
         if is_due && (!value.is_partial || open.is_met(value.number)) {
             (issue.reported, issue.stale) = (Some((value.number, at)), None);
             (issue.is_critical, issue.is_normal) = (is_critical, is_normal);
+            issue.worst = issue.worst.max(open.excess(value.number));
             let began = issue.began;
             findings.push(settings.met(self, value, is_critical, began, at));
         }
@@ -304,7 +310,8 @@ impl Series {
     }
 
     pub(super) fn trace(&self) -> Trace {
-        self.trace.clone()
+        let with_last = |(value, at)| self.trace.ending_with(texts::date(at), value);
+        self.last.zip(self.last_at).map_or_else(|| self.trace.clone(), with_last)
     }
 
     fn mark_silent(&mut self) {

@@ -2,7 +2,8 @@
 
 use tidegate_event::Cursor;
 
-#[derive(Default)]
+const SEPARATOR: &str = "\nscans=";
+
 pub(crate) struct Parts {
     gossip: String,
     scans: String,
@@ -10,8 +11,9 @@ pub(crate) struct Parts {
 
 impl Parts {
     pub(crate) fn of(cursor: Option<&Cursor>) -> Self {
-        let mut lines = cursor.into_iter().flat_map(|cursor| cursor.as_str().lines()).map(str::to_owned);
-        Self { gossip: lines.next().unwrap_or_default(), scans: lines.next().unwrap_or_default() }
+        let text = cursor.map_or("", Cursor::as_str);
+        let (gossip, scans) = text.split_once(SEPARATOR).unwrap_or((text, ""));
+        Self { gossip: gossip.to_owned(), scans: scans.to_owned() }
     }
 
     pub(crate) fn gossip(&self) -> &str {
@@ -35,6 +37,6 @@ impl Parts {
     }
 
     fn join(&self) -> Cursor {
-        Cursor::new(format!("{}\n{}", self.gossip, self.scans))
+        Cursor::new(format!("{}{SEPARATOR}{}", self.gossip, self.scans))
     }
 }

@@ -15,6 +15,7 @@ mod search;
 mod session;
 mod stores;
 mod stream;
+mod trend;
 mod watched;
 
 pub use self::checkpoint::{Checkpoint, CheckpointStore};

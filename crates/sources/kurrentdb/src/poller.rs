@@ -37,6 +37,8 @@ pub(crate) struct Poller {
     metrics_tasks: BTreeMap<Name, AbortHandle>,
     /// The signals about the configuration, until they are sent.
     settings: Vec<Signal>,
+    /// It is sent with the first gossip round, because a cluster has only one source that polls gossip.
+    consumer_list: Vec<Signal>,
     /// `None` without consumers, when the gossip has the whole cursor.
     cursor: Option<Parts>,
     /// It waits for the first gossip round, which shows the followers.
@@ -67,6 +69,7 @@ impl Poller {
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
             settings: inner.turned_off().into_iter().filter_map(report).chain(platform(inner)).collect(),
+            consumer_list: consumer_list(inner).collect(),
             cursor: (!inner.consumer_names().is_empty()).then(|| Parts::of(from)),
         };
         if inner.polls_gossip {
@@ -75,7 +78,6 @@ impl Poller {
             let latest = Arc::clone(&poller.latest);
             let trigger = Arc::clone(&poller.trigger);
             let gossip = GossipPoller::new(settings, client, latest, from, inner.phase(), trigger);
-            poller.settings.extend(consumer_list(inner));
             poller.poll_gossip(Box::new(gossip));
         } else {
             poller.measure(inner.gossip.nodes.clone());
@@ -168,7 +170,8 @@ impl Poller {
         self.metrics_tasks.get(node).is_some_and(|current| current.id() == task)
     }
 
-    fn finish_round(&mut self, round: GossipRound) -> Intake {
+    fn finish_round(&mut self, mut round: GossipRound) -> Intake {
+        round.signals.splice(..0, std::mem::take(&mut self.consumer_list));
         // The versions of the nodes decide the meaning of some metrics, so these follow the first round.
         self.measure(round.nodes);
         #[cfg(feature = "consumers")]

@@ -116,14 +116,18 @@ impl KurrentDb {
         self
     }
 
-    /// Returns a source that requests no metrics and no events.
+    /// Returns a source that requests no metrics.
     #[doc(hidden)]
     pub fn without_metrics(mut self) -> Self {
         Arc::make_mut(&mut self.inner).metrics = None;
-        #[cfg(feature = "consumers")]
-        {
-            Arc::make_mut(&mut self.inner).lag = Arc::default();
-        }
+        self
+    }
+
+    /// Returns a source that measures no consumers.
+    #[doc(hidden)]
+    #[cfg(feature = "consumers")]
+    pub fn without_consumers(mut self) -> Self {
+        Arc::make_mut(&mut self.inner).lag = Arc::default();
         self
     }
 

@@ -117,7 +117,7 @@ impl Chart {
             .collect();
         let points: Vec<_> = lines.iter().flatten().map(|(at, value)| (axis.x(at), course.text(*value))).collect();
         let extent = match [f64::min, f64::max].map(|select| values().reduce(select).map(|value| course.text(value))) {
-            [Some(lowest), Some(highest)] if lowest != highest => format!("{lowest} to {highest}"),
+            [Some(lowest), Some(highest)] if lowest != highest => format!("lowest {lowest}, highest {highest}"),
             [_, only] => only.unwrap_or("no data".to_owned()),
         };
         let description = match gaps.len() {
@@ -182,6 +182,6 @@ mod tests {
         let chart = chart(vec![(0, Some(0.5)), (0, None), (200, Some(0.6))], 600);
         assert_eq!((&*chart.line, chart.last), ("M0 50h0M200 40h0", None));
         assert_eq!(chart.gaps, [(0.0, 200.0), (200.0, 400.0)]);
-        assert_eq!(chart.description, "disk: 50 % to 60 %, 2 gaps");
+        assert_eq!(chart.description, "disk: lowest 50 %, highest 60 %, 2 gaps");
     }
 }

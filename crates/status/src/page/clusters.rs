@@ -214,9 +214,9 @@ impl Mark {
             (Health::Dead | Health::Unreachable, _) => "down",
             (Health::NoData, _) => "unsure",
             _ if node.is_blocked => "down",
+            (_, Some("Leader")) if !node.is_leader => "down",
             _ if node.has_problem => "unsure",
             _ if node.is_leader => "leader",
-            (_, Some("Leader")) => "down",
             (_, state) if state.is_none_or(is_following) => "fine",
             _ => "unsure",
         };

@@ -85,11 +85,14 @@ async fn draw(monitor: &Monitor, issue: &IssueEvent, evidence: &Evidence) -> Vec
 
 /// Downloads the report on an issue.
 pub(super) async fn export(State(monitor): Shared, Id(episode): Id) -> Html {
-    let event = issues::find(&monitor, &episode).await?.ok_or_else(|| api::unknown_issue(&episode))?.issue.event;
+    let issues::Issue { event, reach, .. } =
+        issues::find(&monitor, &episode).await?.ok_or_else(|| api::unknown_issue(&episode))?.issue;
     let file = format!("attachment; filename=\"tidegate-{}.md\"", event.episode);
     let (mutes, now) = (issues::active_mutes(&monitor).await?, monitor.now());
     let report = monitor
-        .read(async move |records| Ok(PostMortem::read(&records, event, &mutes, now).await?.to_string()))
+        .read(async move |records| {
+            Ok(PostMortem::read(&records, event, &mutes, now).await?.with_recipients(reach.to_string()).to_string())
+        })
         .await?;
     Ok(([(CONTENT_TYPE, "text/markdown; charset=utf-8"), (CONTENT_DISPOSITION, &file)], report).into_response())
 }

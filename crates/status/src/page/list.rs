@@ -118,7 +118,7 @@ async fn render(monitor: &Monitor, query: Query, group: Option<Group>) -> Html {
     let code = if error.is_some() { StatusCode::BAD_REQUEST } else { StatusCode::OK };
     let page = IssuesPage {
         // They stay during a search, so that the filter does not move while someone types.
-        clusters: if group.is_none() { Overview::read(monitor).await? } else { None },
+        clusters: if group.is_none() && query.view == View::Open { Overview::read(monitor).await? } else { None },
         layout: Layout::new(monitor, "Issues"),
         query,
         error,

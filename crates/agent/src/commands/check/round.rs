@@ -98,7 +98,7 @@ impl Round {
         let text = self.errors.clone() + &describe(&self.coverage.list(), verbose, "--verbose");
         if plan.sources().iter().any(|source| source.agents().is_some()) {
             return format!(
-                "{text}This leaves out the data of node agents. `{PROGRAM} status` has their coverage too.\n"
+                "{text}This leaves out the data of node agents. `{PROGRAM} status --all` has their coverage too.\n"
             );
         }
         text

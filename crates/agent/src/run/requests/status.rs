@@ -121,6 +121,8 @@ mod tests {
         tokio::time::timeout(Duration::from_secs(30), checked).await.expect("a blind spot");
 
         let text = answer(&tools, Request::default()).await.expect("a status");
+        assert!(text.contains("Coverage: lag is not watched."), "{text}");
+        let text = answer(&tools, Request { all: true, ..Request::default() }).await.expect("a status");
         assert!(text.contains("not watched: lag. No series ") && !text.contains('\u{1b}'), "{text}");
         let text = answer(&tools, Request { json: true, ..Request::default() }).await.expect("a status");
         let status: Value = serde_json::from_str(&text).expect("JSON");

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Evidence, Record as _, SavedEvents, size};
 use tidegate_detect::ClusterRound;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, text};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use self::recent_lines::{RecentLines, is_relevant};
@@ -64,7 +64,8 @@ impl Recorder {
             return;
         }
         if event.sequence <= 1 && self.make_room(event) {
-            let mut recording = Recording::new(event, Evidence::default());
+            let mut recording =
+                Recording::new(event, Evidence { opening: text::line(&event.summary, 500), ..Evidence::default() });
             recording.lines = self.lines.before(event);
             if let Some((at, state)) = readings.last_round(event.key.resource()) {
                 recording.add_round(&state, at);
@@ -159,6 +160,7 @@ impl Issues {
             });
             recording.update(&self.readings, trace);
             recording.saved_at = Some(now);
+            changes.extend(self.ledger.find(&recording.issue.key).and_then(|issue| self.recaps.save_delayed(issue)));
             changes.extend(self.evidence.save(episode, &recording.evidence));
             if !recording.issue.is_closed() {
                 self.evidence.recordings.insert(episode, recording);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use tidegate_delivery::{OpenDeliveries, Recap, ReviewLog, SavedEvents, Stage, Standing, is_group, save_issue_with};
 use tidegate_detect::internal::UNSTABLE;
 use tidegate_event::internal::WorstState;
@@ -13,12 +13,18 @@ use tidegate_store::{Change, StateStore, StoreError};
 pub(super) struct Recaps {
     /// Most alerts of other programs have none.
     open: HashMap<EpisodeId, Recap>,
+    /// The episodes whose worst state has changed since their last save.
+    unsaved: HashSet<EpisodeId>,
     review: ReviewLog,
 }
 
 impl Recaps {
     pub(super) async fn load(state: &dyn StateStore, saved: &mut SavedEvents) -> Result<Self, StoreError> {
-        let mut recaps = Self { open: saved.recaps.drain().collect(), review: ReviewLog::load(state).await? };
+        let mut recaps = Self {
+            open: saved.recaps.drain().collect(),
+            unsaved: HashSet::default(),
+            review: ReviewLog::load(state).await?,
+        };
         for event in saved.events.values() {
             if let Event::Issue(issue) = &**event
                 && !issue.is_closed()
@@ -31,6 +37,7 @@ impl Recaps {
 
     /// Returns the change that saves an event with its recap. `standings`: those of an issue that has just closed.
     pub(super) fn save(&mut self, issue: &IssueEvent, standings: Vec<Standing>) -> Change {
+        self.unsaved.remove(&issue.episode);
         if !issue.is_closed() {
             self.observe(issue);
             return save_issue_with(issue, self.open.get(&issue.episode));
@@ -84,7 +91,19 @@ impl Recaps {
         self.review.take_changes(now)
     }
 
-    pub(super) fn observe(&mut self, issue: &IssueEvent) {
+    /// Records an update that the ledger has delayed.
+    pub(super) fn observe_delayed(&mut self, update: &IssueEvent) {
+        self.observe(update);
+        let worst = self.open.get(&update.episode).and_then(|recap| recap.worst.as_ref());
+        self.unsaved.extend(worst.filter(|worst| worst.at == update.at).map(|_| update.episode));
+    }
+
+    /// Returns the change that saves the last event again, if such an update was the worst one.
+    pub(super) fn save_delayed(&mut self, last: &IssueEvent) -> Option<Change> {
+        self.unsaved.remove(&last.episode).then(|| save_issue_with(last, self.open.get(&last.episode)))
+    }
+
+    fn observe(&mut self, issue: &IssueEvent) {
         if issue.key.origin() != Origin::Alert || issue.acknowledgement().is_some() {
             self.open.entry(issue.episode).or_default().observe(issue);
         }

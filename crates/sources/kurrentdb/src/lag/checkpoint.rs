@@ -102,10 +102,15 @@ impl Checkpoint {
         Self(Location::Ready(Store::External(Arc::new(store))))
     }
 
-    pub(super) fn check(&self) -> Result<(), String> {
+    pub(super) fn check(&self, consumed: &str) -> Result<(), String> {
         match &self.0 {
             Location::Ready(Store::Stream(InStream { stream, field })) if stream.is_empty() || field.is_empty() => {
                 Err("`stream` and `field` must not be empty".to_owned())
+            }
+            Location::Ready(Store::Stream(InStream { stream, .. }))
+                if stream == consumed || stream == super::consumer::ALL =>
+            {
+                Err("its `stream` must be the one in which the consumer saves its position".to_owned())
             }
             Location::Ready(_) => Ok(()),
             Location::Metric(metric) => metric.check(),
@@ -129,7 +134,7 @@ impl Clients {
             Location::Ready(store) => store,
             Location::Metric(metric) => {
                 let http = self.http.take().map_or_else(metric::transport, Ok)?;
-                Store::External(Arc::new(MetricStore { metric, http: self.http.insert(http).clone() }))
+                Store::External(Arc::new(MetricStore { metric, last: 0.into(), http: self.http.insert(http).clone() }))
             }
             #[cfg(feature = "postgres")]
             Location::Postgres(url, query) => Store::External(Arc::new(self.databases.store(url, query)?)),

@@ -68,7 +68,7 @@ impl Consumer {
         self
     }
 
-    /// Declares that the consumer saves its checkpoint only after this many events. Fewer events are no lag. Default: 1.
+    /// Declares that the consumer saves its checkpoint only after this many events. Fewer events do not count as lag. Default: 1.
     pub fn with_checkpoint_every(mut self, events: u32) -> Self {
         self.checkpoint_every = events;
         self
@@ -109,7 +109,7 @@ impl Consumer {
             )
         } else if self.max_lag.as_secs() == 0 {
             (InvalidFigure, "max_lag", "must be at least 1 s".to_owned())
-        } else if let Err(problem) = self.checkpoint.check() {
+        } else if let Err(problem) = self.checkpoint.check(&self.stream) {
             (Missing, "checkpoint", format!("is invalid: {problem}"))
         } else {
             return Ok(());

@@ -34,12 +34,14 @@ impl Failure {
             Self::Outage => Shortage::Interrupted.because("the cluster accepts no writes", ""),
             Self::Waiting => Shortage::Interrupted
                 .because(&format!("the checkpoint store of consumer {consumer} has not responded yet"), ""),
-            Self::Checkpoint(reason) => {
-                missing(format!("cannot read the checkpoint of consumer {consumer}: {reason}"), CHECK)
-            }
-            Self::NoStream(stream) => {
-                missing(format!("the stream {stream} of consumer {consumer} does not exist"), CHECK)
-            }
+            Self::Checkpoint(reason) => missing(
+                format!("cannot read the checkpoint of consumer {consumer}: {reason}"),
+                &format!("check that the consumer and its store are running; otherwise {CHECK}"),
+            ),
+            Self::NoStream(stream) => missing(
+                format!("the stream {stream} of consumer {consumer} does not exist"),
+                &format!("after a restore, reset the consumer; otherwise {CHECK}"),
+            ),
             Self::Read(_, ReadError::Node(reason)) => missing(
                 format!("cannot read events: {reason}"),
                 "check the nodes, and that any proxy forwards gRPC (HTTP/2)",

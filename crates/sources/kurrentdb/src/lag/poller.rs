@@ -30,7 +30,7 @@ use crate::source::Inner;
 /// The interval of `tidegate health`, which needs a few rounds to find a trend.
 const SHORT_INTERVAL: Duration = Duration::from_secs(4);
 /// The time for which a round waits for the checkpoint stores.
-const PATIENCE: Duration = Duration::from_secs(1);
+const STORE_WAIT: Duration = Duration::from_secs(1);
 
 /// Measures all consumers of a cluster. It moves into the task that waits for the next round and returns with the signals.
 pub(crate) struct LagPoller {
@@ -88,13 +88,13 @@ impl LagPoller {
         sleep_until(self.next).await;
         self.next = Instant::now() + self.interval;
         let at = self.inner.client.clock.system_time();
-        Box::pin(self.measure(PATIENCE)).await;
+        Box::pin(self.measure(STORE_WAIT)).await;
         self.signals(at)
     }
 
     /// Measures once, and describes the consumers that cannot be read.
     pub(crate) async fn probe(&mut self) -> Vec<String> {
-        Box::pin(self.measure(stores::TIMEOUT + PATIENCE)).await;
+        Box::pin(self.measure(stores::TIMEOUT + STORE_WAIT)).await;
         let failure = |(consumer, watched): (&Consumer, &Watched)| {
             let supply = watched.supply(consumer, &self.inner);
             let lack = supply.lack().filter(|lack| lack.shortage == Shortage::Missing)?;
@@ -109,11 +109,11 @@ impl LagPoller {
         self.inner.lag.consumers.iter().map(|(consumer, _)| consumer).zip(&self.consumers)
     }
 
-    async fn measure(&mut self, patience: Duration) {
+    async fn measure(&mut self, wait: Duration) {
         let inner = Arc::clone(&self.inner);
         let settings = &*inner.lag;
         // The checkpoints come first, so that a healthy one is never beyond the end.
-        let mut fetched = self.stores.fetch(settings, patience).await;
+        let mut fetched = self.stores.fetch(settings, wait).await;
         match self.selector.open(&inner.client, &self.nodes, &self.latest).await {
             Ok(session) => {
                 let mut reads = Vec::new();

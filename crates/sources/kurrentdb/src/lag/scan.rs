@@ -15,11 +15,11 @@ use crate::grpc::{CONCURRENCY, Connection, Filter, Item, Position, Read, ReadErr
 
 /// The share of the time for old parts of the log.
 const SHARE: f64 = 0.1;
-/// The bytes before the end that never count as old.
+/// The bytes before the end that do not count as old, except in the first round.
 const RECENT_BYTES: u64 = 1 << 20;
 /// The time after which a scan is interrupted.
 const SLICE: Duration = Duration::from_secs(3);
-/// The number of events that a shared scan transfers in vain before it excludes the consumers that select them.
+/// The number of events that a shared scan transfers unnecessarily before it excludes the consumers that select them.
 const SURPLUS_EVENTS: u32 = 100;
 
 #[derive(Default)]
@@ -65,8 +65,10 @@ impl Scanner {
             }
         };
         let log = Log { settings, connection: &session.main, end };
-        let boundary =
-            self.last_end.replace(end.commit).unwrap_or(u64::MAX).min(end.commit.saturating_sub(RECENT_BYTES));
+        let boundary = self
+            .last_end
+            .replace(end.commit)
+            .map_or(u64::MAX, |last| last.min(end.commit.saturating_sub(RECENT_BYTES)));
         let members = jobs.into_iter().map(|job| Member { job, is_noisy: false }).filter(|member| member.is_open(end));
         let (recent, old): (Vec<_>, Vec<_>) = members.partition(|member| member.start().commit >= boundary);
         log.scan_recent(recent).await;

@@ -16,6 +16,9 @@ pub(super) struct Search {
     pub(super) scanned: Option<Position>,
     /// The number of relevant events in it.
     pub(super) events: u32,
+    /// Their positions, if they were found since the start. They are too many to save.
+    #[serde(skip)]
+    positions: Vec<u64>,
     pub(super) found: Option<Waiting>,
 }
 
@@ -56,16 +59,27 @@ impl Search {
             return;
         }
         let is_in_range = checkpoint > self.checkpoint && checkpoint < self.scanned.map(|scanned| scanned.commit);
-        let has_earlier_events = self.events > u32::from(self.found.is_some());
         self.checkpoint = checkpoint;
-        if !is_in_range || has_earlier_events {
-            self.restart();
+        if !is_in_range || self.positions.len() != self.events as usize {
+            return self.restart();
+        }
+        for _ in self.positions.extract_if(.., |position| Some(*position) <= checkpoint) {
+            self.events -= 1;
+            self.found = None;
         }
     }
 
     pub(super) fn restart(&mut self) {
-        *self =
-            Self { checkpoint: self.checkpoint, scanned: self.checkpoint.map(Position::at), events: 0, found: None };
+        *self = Self { checkpoint: self.checkpoint, scanned: self.checkpoint.map(Position::at), ..Self::default() };
+    }
+
+    /// Steps back in a stream, so that the waiting event is read again.
+    pub(super) fn forget_found(&mut self) {
+        if let Some(found) = self.found.take() {
+            self.scanned = found.position.checked_sub(1).map(Position::at);
+            self.events -= 1;
+            self.positions.pop();
+        }
     }
 
     pub(super) fn has_advanced(&self) -> bool {
@@ -91,6 +105,7 @@ impl Search {
         }
         self.scanned = Some(position);
         self.events += 1;
+        self.positions.push(position.commit);
         // The consumer may have handled the earlier events without saving a checkpoint.
         self.found = (self.events >= consumer.checkpoint_every).then(|| Waiting {
             position: position.commit,

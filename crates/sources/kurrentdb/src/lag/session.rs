@@ -91,7 +91,7 @@ fn is_current(state: &ClusterState, node: &Node, required: u64) -> bool {
 }
 
 impl Session<'_> {
-    /// Returns the connection for confirming a problem, which a late follower could feign.
+    /// Returns the connection for confirming a problem, which a lagging follower could report falsely.
     pub(super) async fn leader(&self) -> &Connection {
         let Some(leader) = &self.leader else { return &self.main };
         self.to_leader.get_or_init(|| Connection::open(self.client, leader)).await.as_ref().unwrap_or(&self.main)

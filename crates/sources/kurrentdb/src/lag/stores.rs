@@ -27,8 +27,8 @@ pub(super) struct Stores {
 }
 
 impl Stores {
-    /// Starts the reads and waits for `patience`. The next call returns the results that come later.
-    pub(super) async fn fetch(&mut self, settings: &LagSettings, patience: Duration) -> BTreeMap<usize, Fetched> {
+    /// Starts the reads and returns after `wait` at the latest. The next call returns the results that come later.
+    pub(super) async fn fetch(&mut self, settings: &LagSettings, wait: Duration) -> BTreeMap<usize, Fetched> {
         let now = Instant::now();
         let mut results = BTreeMap::new();
         while let Some(Ok(finished)) = self.tasks.try_join_next() {
@@ -42,7 +42,7 @@ impl Stores {
                 self.tasks.spawn(read(Arc::clone(store)).map(move |result| (index, result)));
             }
         }
-        while let Ok(Some(Ok(finished))) = timeout_at(now + patience, self.tasks.join_next()).await {
+        while let Ok(Some(Ok(finished))) = timeout_at(now + wait, self.tasks.join_next()).await {
             results.extend(self.finish(finished));
         }
         results

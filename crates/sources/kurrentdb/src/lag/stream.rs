@@ -11,10 +11,7 @@ const PAGES: u32 = 8;
 
 pub(super) async fn search(mut job: Job<'_>, settings: &LagSettings, session: &Session<'_>) {
     // The event may have expired, so each round reads it again.
-    if let Some(found) = job.search.found.take() {
-        job.search.scanned = found.position.checked_sub(1).map(Position::at);
-        job.search.events -= 1;
-    }
+    job.search.forget_found();
     let mut result = read(&mut job, settings, &session.main).await;
     if is_before_range(&job, &result) {
         result = read(&mut job, settings, session.leader().await).await;

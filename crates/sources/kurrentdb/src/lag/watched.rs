@@ -9,10 +9,11 @@ use tokio::time::Instant;
 use super::Consumer;
 use super::checkpoint::Store;
 use super::failure::Failure;
-use super::history::{History, Point};
+use super::history::History;
 use super::search::{End, Job, Search};
 use super::session::Session;
 use super::stores::Fetched;
+use super::trend::{Point, Trend};
 use crate::grpc::ReadError;
 use crate::source::Inner;
 
@@ -20,6 +21,7 @@ pub(super) struct Watched {
     pub(super) search: Search,
     turn: u64,
     history: History,
+    trend: Trend,
     pub(super) result: Result<End, Failure>,
     /// When its checkpoint was read.
     read_at: Instant,
@@ -33,6 +35,7 @@ impl Watched {
             search,
             turn: 0,
             history: History::default(),
+            trend: Trend::default(),
             result: Err(Failure::Waiting),
             read_at: Instant::now(),
             lag: Lag::Unreadable,
@@ -56,7 +59,7 @@ impl Watched {
                 (checkpoint.read(connection).await, Instant::now())
             }
             Store::External(_) if fetched.is_none() && self.result.is_err() => return None,
-            Store::External(_) => fetched.unwrap_or((Err(Failure::Waiting), self.read_at)),
+            Store::External(_) => fetched.unwrap_or((Ok(self.search.checkpoint), self.read_at)),
         };
         self.read_at = read_at;
         self.search.move_to(checkpoint.map_err(|failure| self.result = Err(failure)).ok()?);
@@ -83,7 +86,7 @@ impl Watched {
         }
         let Some(event) = found else {
             if end.position.is_some() && scanned >= end.position {
-                self.history.end_trend();
+                self.trend = Trend::default();
                 return Lag::None;
             }
             let percent = scanned.map_or(0, from_checkpoint).saturating_mul(100) / backlog.unwrap_or(u64::MAX).max(1);
@@ -98,7 +101,7 @@ impl Watched {
             checkpoint,
             event: event.address.clone(),
             age: Duration::try_from_secs_f64(lag.round()).unwrap_or_default(),
-            done_in: self.history.estimate(Point { at: now, checkpoint, lag, backlog }, consumer.max_lag.as_secs_f64()),
+            done_in: self.trend.estimate(Point { at: now, checkpoint, lag, backlog }, consumer.max_lag.as_secs_f64()),
         }
     }
 

@@ -47,7 +47,7 @@ impl ParkedReasons {
         Self { groups: BTreeMap::new(), requests: reads_messages.then(JoinSet::new) }
     }
 
-    /// Returns the samples with the reasons. One without a reason ends the last one.
+    /// Returns the samples with the reasons. A sample without a reason clears the previous reason.
     pub(crate) fn explain(
         &mut self,
         samples: &[Sample],

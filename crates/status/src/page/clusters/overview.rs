@@ -47,3 +47,8 @@ impl Overview {
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
     }
 }
+
+/// Returns the problems that the verdict counts, but the list of issues lacks.
+fn pending(details: &Details) -> Vec<&str> {
+    details.problems.iter().filter(|problem| problem.pending).map(|problem| &*problem.summary).collect()
+}

@@ -39,13 +39,18 @@ async fn closed_issue_has_its_evidence_after_a_restart() {
     site.handle.publish(opening.concat()).await.expect("the router runs");
     let issues = site.wait_for("/api/v1/issues", |issues| issues["total"] == 1).await;
     let path = format!("/issues/{}", issues["items"][0]["episode"].as_str().expect("an episode"));
-    let rest = [memory(20, 94.0), vec![round(15, &["LFD", "LFD", ""])], memory(10, 92.0), memory(0, 30.0)];
+    let rest = [memory(20, 94.0), vec![round(15, &["LFD", "LFD", ""])], memory(10, 92.0)];
     site.handle.publish(rest.concat()).await.expect("the router runs");
-    site.wait_for_text(&path, "memory: 30 % to 94 %").await;
+    site.wait_for_text(&path, "highest 94 %").await;
     site.handle.stop();
 
     let site = start(&state).await;
-    let page = site.wait_for_text(&path, "memory: 30 % to 94 %").await;
+    site.handle.publish(memory(0, 30.0)).await.expect("the router runs");
+    site.wait_for_text(&path, "memory: lowest 30 %, highest 94 %").await;
+    site.handle.stop();
+
+    let site = start(&state).await;
+    let page = site.wait_for_text(&path, "memory: lowest 30 %, highest 94 %").await;
     for text in ["is 94 % used", "short read", "c changed to", "marker-resolved\" x1"] {
         assert!(page.contains(text), "{text}: {page}");
     }
@@ -54,7 +59,7 @@ async fn closed_issue_has_its_evidence_after_a_restart() {
     }
     let export = site.get(&format!("{path}/export.md")).await.body;
     for text in
-        ["is 94 % used", "after 30 s", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
+        ["is 94 % used", "is 91 % used", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
     {
         assert!(export.contains(text), "{text}: {export}");
     }

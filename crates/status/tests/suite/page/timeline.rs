@@ -63,7 +63,7 @@ async fn the_timeline_folds_runs_and_begins_each_period_with_its_first_event() {
 async fn an_issue_shows_the_log_lines_of_its_node_or_the_reason_for_none() {
     let site = Site::start().await;
     let path = raise(&site, node("a")).await;
-    assert_order(&site.get(&path).await.body, &["only if an integration subscribes to logs"]);
+    assert_order(&site.get(&path).await.body, &["found no lines from that time"]);
 
     // The lines stay in the log while their integration fails.
     site.handle

@@ -8,6 +8,7 @@ use tidegate::router::is_group;
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
+use crate::run::requests::reach::Deliveries;
 use crate::run::requests::{Tools, selection};
 
 pub(super) async fn answer(tools: &Tools, query: &str) -> Result<String, String> {
@@ -30,6 +31,10 @@ pub(super) async fn answer(tools: &Tools, query: &str) -> Result<String, String>
         ));
     }
     let (_, last) = latest.pop_first().ok_or_else(|| super::no_match(query))?;
-    let report = PostMortem::read(records, last, tools.holds().await?.mutes(), SystemClock::new().now()).await;
-    report.map(|report| report.to_string()).map_err(|error| chain(&error))
+    let deliveries = Deliveries::read(tools, &[&last]).await?;
+    let history = records.history_of([last.episode]).await.map_err(|error| chain(&error))?;
+    let attempts = history.attempts.iter().map(|(name, attempts)| (&**name, attempts.iter().collect())).collect();
+    let reach = deliveries.recipients(tools).of(&last, deliveries.recaps.get(&last.episode), &attempts);
+    let report = PostMortem::read(records, last, deliveries.holds.mutes(), SystemClock::new().now()).await;
+    report.map(|report| report.with_recipients(reach.to_string()).to_string()).map_err(|error| chain(&error))
 }

@@ -61,10 +61,14 @@ impl RecentLines {
         let cluster = &issue.key.resource().cluster;
         let logs = self.0.range(Resource { cluster: cluster.clone(), ..Resource::new() }..);
         let logs = logs.take_while(|(log, _)| log.cluster == *cluster).filter(|(log, _)| is_relevant(&issue.key, log));
-        let mut lines: Vec<_> = logs.flat_map(|(_, log)| &log.lines).map(|(line, _)| line).collect();
-        lines.retain(|line| issue.opened_at - line.at() <= RELEVANT_FOR);
+        // Each log gets an equal share, so that a talkative node does not displace the others.
+        let mut lines: Vec<_> =
+            logs.flat_map(|(_, log)| log.lines.iter().rev().map(|(line, _)| line).enumerate()).collect();
+        lines.retain(|(_, line)| issue.opened_at - line.at() <= RELEVANT_FOR);
+        lines.sort_by_key(|(age, _)| *age);
+        let mut lines: Vec<_> = lines.into_iter().take(LINES).rev().map(|(_, line)| Arc::clone(line)).collect();
         lines.sort_by_key(|line| line.at());
-        lines.drain(lines.len().saturating_sub(LINES)..).cloned().collect()
+        lines
     }
 }
 

@@ -61,7 +61,7 @@ impl Recording {
         if nodes.is_empty() {
             return nodes.extend(current);
         }
-        for node in current {
+        for node in current.filter(|node| node.is_faulty || !state.commits.is_undecided()) {
             let last = nodes.iter().chain(&*changes).rfind(|last| last.name == node.name);
             if last.is_none_or(|last| last.state != node.state) {
                 changes.push(node);

@@ -1,0 +1,109 @@
+//! Decides whether a consumer is catching up. Times are seconds on a steady clock.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// The time that a trend covers.
+const WINDOW: f64 = 300.0;
+/// A shorter lag is normal operation, and has no trend.
+const NORMAL_LAG: f64 = 10.0;
+/// The share of the elapsed time by which the lag must fall.
+const CLEAR_GAIN: f64 = 0.1;
+/// Without such a gain, the backlog must shrink fast enough to end within this time.
+const REASONABLE_WAIT: f64 = 6.0 * 3_600.0;
+/// The time for which a consumer counts as gaining after its best result.
+const SETBACK: f64 = 60.0;
+
+#[derive(Default)]
+pub(super) struct Trend {
+    previous: Option<Point>,
+    /// The measurements in which the checkpoint had changed.
+    points: VecDeque<Point>,
+    /// The lowest lag and backlog during a gain. Between bursts or crashes, a consumer only seems to gain.
+    best: Option<Point>,
+    was_reset: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Point {
+    pub(super) at: f64,
+    pub(super) checkpoint: Option<u64>,
+    pub(super) lag: f64,
+    /// The distance to the end, in events or bytes.
+    pub(super) backlog: Option<u64>,
+}
+
+impl Trend {
+    /// Returns the time until the consumer is done, if it gains.
+    pub(super) fn estimate(&mut self, point: Point, max_lag: f64) -> Option<Duration> {
+        self.add(point, max_lag);
+        let (first, last) = (*self.points.front()?, *self.points.back()?);
+        let seconds = remaining(first, last)?;
+        let best = self.best.get_or_insert(last);
+        let backlog = best.backlog.into_iter().chain(last.backlog).min();
+        if last.lag < best.lag || backlog < best.backlog {
+            *best = Point { lag: best.lag.min(last.lag), backlog, ..last };
+        }
+        Duration::try_from_secs_f64(seconds.ceil()).ok().filter(|_| last.at - best.at <= SETBACK.min(max_lag))
+    }
+
+    fn add(&mut self, point: Point, max_lag: f64) {
+        let previous = self.previous.replace(point).unwrap_or(point).checkpoint;
+        let has_stopped = self.points.back().is_some_and(|last| point.at - last.at > max_lag);
+        let is_reset = point.checkpoint < previous;
+        if point.lag < NORMAL_LAG || has_stopped || is_reset {
+            self.points.clear();
+        }
+        // One reset starts a rebuild. Further ones are a crash loop.
+        if point.lag <= max_lag || has_stopped || (is_reset && !self.was_reset) {
+            self.best = None;
+        }
+        self.was_reset = (self.was_reset || is_reset) && point.lag > max_lag;
+        self.points.extend((point.checkpoint != previous && point.lag >= NORMAL_LAG).then_some(point));
+        while self.points.len() > 2 && point.at - self.points[1].at > WINDOW.min(2.0 * max_lag) {
+            self.points.pop_front();
+        }
+    }
+}
+
+/// Extrapolates two measurements; `None` unless they show a gain.
+fn remaining(first: Point, last: Point) -> Option<f64> {
+    let time = last.at - first.at;
+    let until_zero = |before: f64, now: f64| (before > now).then(|| now / (before - now) * time);
+    let by_backlog = first.backlog.zip(last.backlog).and_then(|(before, now)| until_zero(before as f64, now as f64));
+    // While a consumer works through a burst, its backlog shrinks although its lag grows.
+    if first.lag - last.lag > time * CLEAR_GAIN {
+        by_backlog.or(until_zero(first.lag, last.lag))
+    } else {
+        by_backlog.filter(|seconds| *seconds <= REASONABLE_WAIT)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the estimate after 10 minutes. `course` returns the checkpoint, the lag and the backlog at a second.
+    fn estimate(course: fn(u64) -> (u64, u64, u64)) -> Option<u64> {
+        let mut trend = Trend::default();
+        let mut estimate = None;
+        for second in (0..=600).step_by(15) {
+            let (checkpoint, lag, backlog) = course(second);
+            let point =
+                Point { at: second as f64, checkpoint: Some(checkpoint), lag: lag as f64, backlog: Some(backlog) };
+            estimate = trend.estimate(point, 300.0);
+        }
+        estimate.map(|time| time.as_secs())
+    }
+
+    #[test]
+    fn only_a_consumer_that_gains_has_an_estimate() {
+        assert_eq!(estimate(|t| (t, 90_000 - 10 * t, 1_230 - t)), Some(630), "a rebuild");
+        assert_eq!(estimate(|t| (t, 100 + t, 1_230 - t)), Some(630), "a burst");
+        assert_eq!(estimate(|t| (t, 100 + t / 2, 100 + t)), None, "too slow");
+        assert_eq!(estimate(|t| (t / 60, 100 + t, 90_000 - t / 60)), None, "a crawl on an idle stream");
+        assert_eq!(estimate(|t| (t.min(200), 90_000 - t.min(200), 900 - t.min(200))), None, "a stopped rebuild");
+        assert_eq!(estimate(|t| (t % 130, 9_000 + t - t % 130 * 9, 900 + t - t % 130 * 5)), None, "a crash loop");
+        assert_eq!(estimate(|t| (t, 900 + t / 10, 1_000 + t / 205 * 220 - t)), None, "bursts that add up");
+    }
+}
