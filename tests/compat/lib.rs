@@ -38,6 +38,8 @@ mod builders;
 #[path = "programs/e0c869f2/mod.rs"]
 mod commit_e0c869f2;
 #[cfg(test)]
+mod evidence;
+#[cfg(test)]
 #[path = "programs/232e2cba/lane/lane.rs"]
 mod lane;
 

@@ -79,7 +79,7 @@ impl PostMortem {
             (
                 "Resolved",
                 if last.is_closed() {
-                    format!("{}, after {duration}", time(last.at))
+                    format!("{}; the issue was open for {duration}", time(last.at))
                 } else {
                     format!("not yet, open for {duration}")
                 },
@@ -111,7 +111,7 @@ impl PostMortem {
         if let Some((from, to)) =
             stops.filter(|(from, to)| to > from && *to >= self.last.opened_at).max_by_key(|(from, to)| *to - *from)
         {
-            return Some(format!("none were measured from {} to {} ({})", time(from), time(to), span(to - from)));
+            return Some(format!("zero from {} to {} (at least {})", time(from), time(to), span(to - from)));
         }
         let during: Vec<_> = lines.into_iter().flatten().filter(|(at, _)| *at >= self.last.opened_at).collect();
         let mut range = [f64::min, f64::max]

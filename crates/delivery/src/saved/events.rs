@@ -118,10 +118,10 @@ fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     Ok(if version.is_none() { issue.with_stability(former) } else { issue })
 }
 
-/// Returns the last event of a record, or for a closed issue [its worst one](Recap::at_worst).
+/// Returns the last event of a record, or for a closed or recovered issue [its worst one](Recap::at_worst).
 pub(crate) fn read_at_worst(key: &str, value: &[u8]) -> Option<IssueEvent> {
     let issue = read_issue(key, value).ok()?;
-    let has_worst = issue.is_closed() && issue.key.origin() != Origin::Alert;
+    let has_worst = (issue.is_closed() || issue.is_recovered()) && issue.key.origin() != Origin::Alert;
     let recap = has_worst.then(|| Recap::read(value)).flatten();
     Some(recap.unwrap_or_default().at_worst(issue))
 }
