@@ -41,7 +41,7 @@ pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (
         let at = (clock.now() - incident.started).num_seconds();
         // The metrics begin with the recording, and each node needs a request.
         let Some(is_healthy) = expected.is_healthy_at(at).filter(|_| at as f64 > offset + 20.0) else { return };
-        let reports = HealthReport::of_clusters(&handle, &["orders"], clock.now()).await;
+        let reports = HealthReport::of_clusters(handle, &["orders"], clock.now()).await;
         let report = reports.expect("a running router").remove(0);
         if report.is_healthy() != is_healthy {
             errors.push(format!("at {at} s: {}", report.to_string().lines().take(2).collect::<String>()));

@@ -31,7 +31,7 @@ impl Failure {
     pub(super) fn supply(&self, consumer: &str, credentials: Option<&Credentials>) -> Supply {
         let missing = |reason: String, fix: &str| Shortage::Missing.because(&reason, fix);
         match self {
-            Self::Outage => Shortage::Interrupted.because("the cluster accepts no writes", ""),
+            Self::Outage => Shortage::Interrupted.because("tidegate finds no leader that commits writes", ""),
             Self::Waiting => Shortage::Interrupted
                 .because(&format!("the checkpoint store of consumer {consumer} has not responded yet"), ""),
             Self::Checkpoint(reason) => missing(

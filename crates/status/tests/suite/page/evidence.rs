@@ -51,7 +51,7 @@ async fn closed_issue_has_its_evidence_after_a_restart() {
 
     let site = start(&state).await;
     let page = site.wait_for_text(&path, "memory: lowest 30 %, highest 94 %").await;
-    for text in ["is 94 % used", "short read", "c changed to", "marker-resolved\" x1"] {
+    for text in ["is 94.0 % used", "short read", "c changed to", "marker-resolved\" x1"] {
         assert!(page.contains(text), "{text}: {page}");
     }
     for text in ["another node", "<b>short", "tidegate.memory"] {
@@ -59,7 +59,7 @@ async fn closed_issue_has_its_evidence_after_a_restart() {
     }
     let export = site.get(&format!("{path}/export.md")).await.body;
     for text in
-        ["is 94 % used", "is 91 % used", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
+        ["is 94.0 % used", "is 91.0 % used", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
     {
         assert!(export.contains(text), "{text}: {export}");
     }
