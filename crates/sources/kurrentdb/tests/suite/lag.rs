@@ -1,4 +1,4 @@
-//! The lag of consumers, over gRPC with TLS. A round takes half a second.
+//! The lag of consumers, over gRPC with TLS. By default, a round takes half a second.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -24,6 +24,14 @@ struct Setup {
 
 impl Setup {
     async fn new(consumers: impl IntoIterator<Item = Consumer>, fill: impl FnOnce(&mut Streams)) -> Self {
+        Self::with_pace(30.0, consumers, fill).await
+    }
+
+    async fn with_pace(
+        pace: f64,
+        consumers: impl IntoIterator<Item = Consumer>,
+        fill: impl FnOnce(&mut Streams),
+    ) -> Self {
         let cluster = Cluster::builder().with_credentials("monitor", "changeit").with_write_rate(0.0).build();
         cluster.advance(Duration::from_secs(5));
         cluster.streams(fill);
@@ -32,7 +40,7 @@ impl Setup {
         std::fs::write(&ca, nodes.ca_pem()).unwrap();
         let password = tidegate_base::Secret::literal("changeit");
         let builder = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_ca_file(ca.path());
-        let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(30.0);
+        let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(pace);
         let source = consumers.into_iter().fold(builder, KurrentDbBuilder::with_consumer).build().unwrap();
         Self { cluster, intakes: source.open(None).await.unwrap(), source, cursor: None, _nodes: (nodes, ca) }
     }
@@ -127,22 +135,26 @@ async fn expired_and_deleted_events_of_a_stream_are_no_lag() {
 async fn idle_consumers_share_one_scan_that_survives_a_restart() {
     const EVENTS: usize = 100_000;
     let names = ["a", "b", "c"];
-    let mut setup =
-        Setup::new(names.map(|name| consumer(name, "$all").with_stream_prefixes([format!("{name}-")])), |streams| {
+    let mut setup = Setup::with_pace(
+        3.0,
+        names.map(|name| consumer(name, "$all").with_stream_prefixes([format!("{name}-")])),
+        |streams| {
             for name in names {
                 let handled = streams.append(&format!("{name}-1"), "Changed", "");
                 streams.save_checkpoint(name, Some(handled));
             }
+            streams.page_time = Duration::from_millis(10);
             for _ in 0..EVENTS {
                 streams.append("order-1", "Changed", "");
             }
-        })
-        .await;
+        },
+    )
+    .await;
     assert!(setup.round().await[0].contains("% of the log scanned"));
     setup.expect(&["up to date"; 3]).await;
     let scanned = setup.cluster.streams(|streams| std::mem::take(&mut streams.scanned));
-    // Each interruption repeats a window or two, and the rounds of this test have little time.
-    assert!((EVENTS..3 * EVENTS).contains(&scanned), "{scanned}");
+    // Each interruption repeats a window or two.
+    assert!((EVENTS..2 * EVENTS).contains(&scanned), "{scanned}");
     setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
     setup.cluster.streams(|streams| streams.append("b-1", "Changed", ""));
     assert_eq!(setup.round().await, ["up to date", "1@b-1", "up to date"]);
