@@ -73,9 +73,9 @@ impl Threshold {
             .with_severity(Severity::Error)
             .with_wording(NotMeasured)
             .with_subject("state of the measurements")
-            .with_remedy("Fix the error named in the cause, then test the source: tidegate check --probe")
+            .with_command(|_| "Fix the error named in the cause, then test the source: tidegate check --probe".into())
             .with_refinements(Refinements {
-                remedies: &[("the agent has sent no", start_node_agent)],
+                remedies: &[("the agent has sent no", start_node_agent), ("the agent has never", start_node_agent)],
                 ..Refinements::default()
             })
     }

@@ -216,3 +216,21 @@ fn state_size_is_compared_with_the_limit_of_the_server() {
     assert_eq!(verdicts(&closed), ["420 cleared"], "the partition is no longer reported");
     assert_eq!(closed[0].key, opened[1].key);
 }
+
+#[test]
+fn remedy_for_a_silent_node_agent_explains_how_to_remove_it() {
+    for (reason, expected) in [
+        ("reason=the agent has sent no current data since noon", "add it to `removed`"),
+        ("reason=the agent has never sent current data", "add it to `removed`"),
+        ("reason=HTTP 401", "tidegate check --probe"),
+    ] {
+        let mut detector = build(Threshold::not_measured());
+        let mut findings = Vec::new();
+        for second in (0..=6 * MINUTE).step_by(15) {
+            measure(&mut detector, METRICS_MISSING_REASON, reason, 1.0, second);
+            findings.extend(measure(&mut detector, METRICS_MISSING, "", 1.0, second));
+        }
+        let remedy = &details(findings.last().expect("an issue")).remedy;
+        assert!(remedy.contains(expected), "{reason}: {remedy}");
+    }
+}
