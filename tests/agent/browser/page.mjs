@@ -384,7 +384,8 @@ describe("10,000 alerts that form no groups", () => {
 
 visit(direct, "a chart shows the value under a finger", async (page) => {
   await page.getByRole("link", { name: "Cluster orders has" }).first().click();
-  const chart = page.getByRole("img", { name: /^memory: / }).first();
+  // The dead node has no current value, and its random port can sort it first.
+  const chart = page.locator(".trend:not(.old)").getByRole("img", { name: /^memory: / }).first();
   const box = (await chart.boundingBox()) ?? assert.fail("no chart");
   await chart.tap({ position: { x: box.width - 2, y: 10 } });
   assert.match(await page.locator(".pointer").innerText(), /^\d\d:\d\d:\d\d: [\d.]+ %/);
