@@ -3,12 +3,14 @@
 pub(crate) mod page;
 pub(crate) mod postgres;
 mod receiver;
+pub(crate) mod receiver_process;
 mod setup;
 pub(crate) mod steady;
 
 use std::time::Duration;
 
 use chrono::Utc;
+use receiver_process::ReceiverProcess;
 use serde_json::{Value, json};
 use setup::{Program, Setup};
 use tokio::time::sleep;
@@ -20,17 +22,20 @@ const ALERTS: usize = 20_000;
 const PER_REQUEST: usize = 100;
 const API: &str = "/api/v2/alerts";
 
-/// Starts a program that sends each alert on its own, at once.
 async fn start(program: Program) -> Setup {
-    let config = |url: &str| match program {
+    Setup::start(program, |url| config(program, url)).await
+}
+
+/// Returns a configuration that sends each alert on its own, at once.
+fn config(program: Program, url: &str) -> String {
+    match program {
         Program::Alertmanager => json!({
             "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s", "group_interval": "20s" },
             "receivers": [{ "name": "hook", "webhook_configs": [{ "url": url }] }],
         })
         .to_string(),
         Program::Tidegate => webhook(url),
-    };
-    Setup::start(program, config).await
+    }
 }
 
 fn webhook(url: &str) -> String {
@@ -59,15 +64,17 @@ struct Run {
     bytes_each: f64,
 }
 
-async fn measure(setup: Setup) -> Run {
+/// `start` starts a program that sends to the given URL.
+async fn measure(start: impl AsyncFnOnce(&str) -> Setup) -> Run {
+    let receiver = ReceiverProcess::start();
+    let setup = start(&receiver.url).await;
     let idle = setup.process.memory();
     let sent = setup.send(ALERTS, alert).await;
-    setup.receiver.wait_for(ALERTS).await;
-    let state = setup.receiver.state();
-    assert_eq!(state.arrivals.len(), ALERTS, "the program lost alerts");
-    let mut waits: Vec<Duration> = state.arrivals.iter().map(|(number, at)| *at - sent[number / PER_REQUEST]).collect();
+    let arrivals = receiver.arrivals();
+    assert_eq!(arrivals.len(), ALERTS, "the program lost alerts");
+    let mut waits: Vec<Duration> = arrivals.iter().map(|(number, at)| *at - sent[number / PER_REQUEST]).collect();
     waits.sort();
-    let total = *state.arrivals.values().max().expect("alerts") - sent[0];
+    let total = *arrivals.values().max().expect("alerts") - sent[0];
     Run {
         per_second: ALERTS as f64 / total.as_secs_f64(),
         p50: waits[ALERTS / 2].as_secs_f64() * 1e3,
@@ -81,7 +88,7 @@ pub(crate) async fn burst() {
     let mut results = [Program::Tidegate, Program::Alertmanager].map(|program| (program, Vec::new()));
     for _ in 0..turns() {
         for (program, runs) in &mut results {
-            runs.push(measure(start(*program).await).await);
+            runs.push(measure(async |url| Setup::start(*program, |_| config(*program, url)).await).await);
         }
     }
     let title = format!("{} new alerts, median of {} turns:", count(ALERTS), turns());

@@ -83,6 +83,10 @@ async fn main() -> ExitCode {
     if let [floor::ARGUMENT, job] = parts[..] {
         floor::run(job).await;
     }
+    if parts == [alerts::receiver_process::ARGUMENT] {
+        alerts::receiver_process::run().await;
+        return ExitCode::SUCCESS;
+    }
     if let Some(unknown) = parts.iter().find(|part| !PARTS.contains(part)) {
         eprintln!("unknown part `{unknown}`; the parts are {}", PARTS.join(", "));
         return ExitCode::FAILURE;

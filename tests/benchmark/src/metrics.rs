@@ -28,7 +28,7 @@ const POLLS_PER_PERIOD: usize = 2;
 /// Runs `metrics`.
 pub(crate) async fn compare() {
     let clusters: Vec<Cluster> = (0..setting("BENCH_CLUSTERS").unwrap_or(1_000)).map(Cluster::start).collect();
-    for destination in [otlp::OTLP, cloudwatch::CLOUDWATCH] {
+    for destination in [otlp::OTLP, cloudwatch::CLOUDWATCH, cloudwatch::ESSENTIAL] {
         if clusters.len() < destination.min_clusters {
             println!("\n{} needs at least {} clusters.", destination.name, destination.min_clusters);
         } else {
@@ -81,6 +81,9 @@ fn config(clusters: &[Cluster], destination: Destination, collector: &Collector)
     let (settings, endpoint) = (destination.settings, collector.address());
     let mut config =
         format!("[[integration]]\nname = 'metrics'\n{settings}\nsource = 'metrics'\nendpoint = 'http://{endpoint}'\n");
+    if destination.is_essential {
+        config.push_str("metrics = 'essential'\n");
+    }
     for (number, cluster) in clusters.iter().enumerate() {
         let nodes: Vec<String> = cluster.addresses().map(|address| format!("http://{address}")).collect();
         let _ = write!(

@@ -44,9 +44,12 @@ const SCRIPT: &str = "\\set save :save + 1
 /// Runs `postgres`.
 pub(crate) async fn compare() {
     let database = Postgres::start();
-    let setup = start(&database).await;
-    database.query(RECORD);
-    measure(setup).await;
+    measure(async |url| {
+        let setup = start(&database, url).await;
+        database.query(RECORD);
+        setup
+    })
+    .await;
     database.query(NUMBER);
     let number = |figure: &str| database.query(&format!("SELECT {figure} FROM saves")).parse().expect("a number");
     let (saves, rows, bytes): (usize, usize, usize) =
@@ -55,7 +58,7 @@ pub(crate) async fn compare() {
     let (mut runs, mut floors) = (Vec::<Run>::new(), Vec::new());
     for _ in 0..turns() {
         clear(&database);
-        runs.push(measure(start(&database).await).await);
+        runs.push(measure(async |url| start(&database, url).await).await);
         clear(&database);
         floors.push(pgbench(&database, saves));
     }
@@ -77,8 +80,8 @@ pub(crate) async fn compare() {
 }
 
 /// Starts an agent, and waits for the first save of its router.
-async fn start(database: &Postgres) -> Setup {
-    let mut setup = Setup::start_with(|address, url| {
+async fn start(database: &Postgres, url: &str) -> Setup {
+    let mut setup = Setup::start_with(|address, _| {
         let config = format!("[[source]]\ntype = 'alertmanager'\n{}", webhook(url));
         Process::agent_of_shard(address, &database.url(), "burst", &config)
     })

@@ -18,7 +18,9 @@ const ACCEPTED: &[u8] = b"HTTP/1.1 200 X\r\ncontent-type: application/cbor\r\nsm
 
 /// The sink waits up to a minute for 10,000 samples, so fewer clusters fill too few batches for a measurement.
 pub(super) const CLOUDWATCH: Destination =
-    Destination { name: "CloudWatch", settings: SETTINGS, min_clusters: 100, receive };
+    Destination { name: "CloudWatch", settings: SETTINGS, is_essential: false, min_clusters: 100, receive };
+pub(super) const ESSENTIAL: Destination =
+    Destination { name: "CloudWatch (essential metrics)", is_essential: true, min_clusters: 1_000, ..CLOUDWATCH };
 
 fn receive(request: &Message, received: &mut Received) -> Response {
     let mut body = Vec::new();

@@ -12,6 +12,7 @@ pub(super) struct Destination {
     pub(super) name: &'static str,
     /// The keys of its integration, without the endpoint.
     pub(super) settings: &'static str,
+    pub(super) is_essential: bool,
     pub(super) min_clusters: usize,
     /// Counts the samples and nodes of a request.
     pub(super) receive: fn(&Message, &mut Received) -> Response,

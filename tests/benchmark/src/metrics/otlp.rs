@@ -14,7 +14,8 @@ const GAUGE: usize = 5;
 const SUM: usize = 7;
 const DATA_POINT: usize = 1;
 
-pub(super) const OTLP: Destination = Destination { name: "OTLP", settings: "sink = 'otlp'", min_clusters: 1, receive };
+pub(super) const OTLP: Destination =
+    Destination { name: "OTLP", settings: "sink = 'otlp'", is_essential: false, min_clusters: 1, receive };
 
 fn receive(request: &Message, received: &mut Received) -> Response {
     for resource_metrics in fields(&request.body, RESOURCE_METRICS) {
