@@ -29,15 +29,22 @@ pub struct SeriesCount {
 }
 
 impl SeriesCount {
-    /// Counts the series of a sample, as the service of `profile` distinguishes them.
-    pub fn add(&mut self, sample: &Sample, profile: &Profile) {
-        let mut hasher = FixedState::default().build_hasher();
-        (&sample.name, &sample.resource).hash(&mut hasher);
-        match profile.series_price().and_then(|price| price.labels.as_ref()) {
-            Some(labels) => labels.iter().for_each(|label| sample.labels.value(label).hash(&mut hasher)),
-            None => sample.labels.hash(&mut hasher),
+    /// Counts the series of samples with the same name and resource, as the service of `profile` distinguishes them.
+    pub fn add<'a>(&mut self, samples: impl IntoIterator<Item = &'a Sample>, profile: &Profile) {
+        let mut samples = samples.into_iter().peekable();
+        let Some(first) = samples.peek() else { return };
+        let metric = FixedState::default().hash_one((&first.name, &first.resource));
+        for sample in samples {
+            let mut hasher = FixedState::with_seed(metric).build_hasher();
+            match profile.series_price().and_then(|price| price.labels.as_ref()) {
+                Some(labels) => labels.iter().for_each(|label| sample.labels.value(label).hash(&mut hasher)),
+                None => sample.labels.hash(&mut hasher),
+            }
+            self.insert(hasher.finish());
         }
-        let hash = hasher.finish();
+    }
+
+    fn insert(&mut self, hash: u64) {
         if hash.leading_zeros() >= self.zeros && self.hashes.insert(hash) && self.hashes.len() > MAX_HASHES {
             self.zeros += 1;
             self.hashes.retain(|hash| hash.leading_zeros() >= self.zeros);
@@ -87,7 +94,7 @@ mod tests {
         for number in (0..series).chain(0..series) {
             let sample = Sample::new("x", Resource::new(), 1.0, "1", DateTime::UNIX_EPOCH).expect("finite");
             let labels = [("id", number.to_string()), ("odd", (number % 2).to_string())];
-            count.add(&sample.with_labels(labels.into_iter().collect()), profile);
+            count.add([&sample.with_labels(labels.into_iter().collect())], profile);
         }
         count
     }

@@ -17,17 +17,32 @@ pub struct Inputs {
     metrics: Option<BTreeSet<Name>>,
     marker: Option<&'static str>,
     has_logs: bool,
+    is_passive: bool,
 }
 
 impl Inputs {
     /// Selects all samples and log records.
     pub fn all() -> Self {
-        Self { metrics: None, marker: None, has_logs: true }
+        Self { metrics: None, marker: None, has_logs: true, is_passive: false }
+    }
+
+    /// Receives all log records, and the samples that others select, without requesting any.
+    ///
+    /// Of a scraped metric that is only forwarded, it may receive just the first series.
+    #[doc(hidden)]
+    pub fn passive() -> Self {
+        Self { is_passive: true, ..Self::none().with_logs() }
+    }
+
+    /// Returns whether sources must send all samples with this name.
+    #[doc(hidden)]
+    pub fn requires_metric(&self, name: &str) -> bool {
+        self.metrics.as_ref().is_none_or(|metrics| metrics.contains(name)) || self.marker == Some(name)
     }
 
     /// Selects no samples and no log records.
     pub fn none() -> Self {
-        Self { metrics: Some(BTreeSet::new()), marker: None, has_logs: false }
+        Self { metrics: Some(BTreeSet::new()), marker: None, has_logs: false, is_passive: false }
     }
 
     /// Adds the samples with exactly these names.
@@ -47,7 +62,12 @@ impl Inputs {
     /// Adds the inputs of another detector.
     pub fn union(self, other: Self) -> Self {
         let metrics = self.metrics.zip(other.metrics).map(|(own, others)| own.into_iter().chain(others).collect());
-        Self { metrics, marker: self.marker.or(other.marker), has_logs: self.has_logs || other.has_logs }
+        Self {
+            metrics,
+            marker: self.marker.or(other.marker),
+            has_logs: self.has_logs || other.has_logs,
+            is_passive: self.is_passive || other.is_passive,
+        }
     }
 
     /// Adds all log records.
@@ -58,12 +78,12 @@ impl Inputs {
 
     /// Returns the names of the metrics; `None` if all are selected.
     pub fn metrics(&self) -> Option<impl Iterator<Item = &Name>> {
-        self.metrics.as_ref().map(BTreeSet::iter)
+        self.metrics.as_ref().filter(|_| !self.is_passive).map(BTreeSet::iter)
     }
 
     /// Returns whether the samples with this name are selected.
     pub fn has_metric(&self, name: &str) -> bool {
-        self.metrics.as_ref().is_none_or(|metrics| metrics.contains(name)) || self.marker == Some(name)
+        self.is_passive || self.requires_metric(name)
     }
 
     /// Returns whether log records are selected.

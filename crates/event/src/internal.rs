@@ -145,8 +145,15 @@ pub const ESSENTIAL_PREFIX: &str = "tidegate.essential.";
 
 /// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
 /// series or of a gap.
+#[inline]
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
     sample.audience == Audience::Detectors
         || sample.value().abs() >= f64::MAX
         || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM | ADVICE)
+}
+
+/// Returns whether a metric is in a namespace that the router reads for ratios, essential metrics and the status page.
+#[inline]
+pub fn is_built_in_metric(name: &str) -> bool {
+    name.starts_with("system.") || name.starts_with("kurrentdb.") || name.starts_with("tidegate.")
 }

@@ -1,3 +1,5 @@
+use crate::bytes::metric_name_end;
+
 /// The metric that a sample belongs to, as described by the comments before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -58,16 +60,26 @@ impl<'a> Family<'a> {
 
     /// Returns the role of the sample `name`, or `None` if it belongs to another family.
     pub(crate) fn part(&self, name: &str) -> Option<Part> {
-        let suffix = name.strip_prefix(self.name)?;
+        self.part_with_suffix(name.strip_prefix(self.name)?.as_bytes())
+    }
+
+    /// Returns whether `line` begins with the name of one of its samples.
+    pub(crate) fn begins(&self, line: &[u8]) -> bool {
+        let Some(rest) = line.strip_prefix(self.name.as_bytes()) else { return false };
+        let (suffix, rest) = rest.split_at(metric_name_end(rest, 0));
+        matches!(rest.first(), Some(b'{' | b' ')) && self.part_with_suffix(suffix).is_some()
+    }
+
+    fn part_with_suffix(&self, suffix: &[u8]) -> Option<Part> {
         if suffix.is_empty() {
             return Some(Part::Value);
         }
         match (self.kind, suffix) {
-            (Kind::Counter, "_total") | (Kind::Info, "_info") => Some(Part::Value),
-            (Kind::Histogram | Kind::GaugeHistogram, "_bucket") => Some(Part::Bucket),
-            (Kind::Histogram | Kind::Summary, "_sum") | (Kind::GaugeHistogram, "_gsum") => Some(Part::Sum),
-            (Kind::Histogram | Kind::Summary, "_count") | (Kind::GaugeHistogram, "_gcount") => Some(Part::Count),
-            (Kind::Counter | Kind::Histogram | Kind::Summary, "_created") => Some(Part::Created),
+            (Kind::Counter, b"_total") | (Kind::Info, b"_info") => Some(Part::Value),
+            (Kind::Histogram | Kind::GaugeHistogram, b"_bucket") => Some(Part::Bucket),
+            (Kind::Histogram | Kind::Summary, b"_sum") | (Kind::GaugeHistogram, b"_gsum") => Some(Part::Sum),
+            (Kind::Histogram | Kind::Summary, b"_count") | (Kind::GaugeHistogram, b"_gcount") => Some(Part::Count),
+            (Kind::Counter | Kind::Histogram | Kind::Summary, b"_created") => Some(Part::Created),
             _ => None,
         }
     }

@@ -89,6 +89,34 @@ impl<'a> Samples<'a> {
         }
     }
 
+    /// Skips the next families while `is_unneeded` accepts their name and type, without checking their lines.
+    ///
+    /// It does nothing unless the next line is a `# TYPE` comment, or empty. Returns the number of skipped samples.
+    pub fn skip_families(&mut self, mut is_unneeded: impl FnMut(&str, Kind) -> bool) -> usize {
+        let mut unneeded: Option<Family<'_>> = None;
+        let mut samples = 0;
+        while (unneeded.is_some() || matches!(self.rest.first(), Some(b'#' | b'\n' | b'\r')))
+            && let Some(length) = memchr(b'\n', self.rest).filter(|length| *length <= self.limits.line_bytes)
+        {
+            let line = self.rest[..length].trim_ascii_end();
+            if line.starts_with(b"# TYPE ") {
+                self.comment(line);
+                unneeded = self.family.filter(|family| is_unneeded(family.name, family.kind));
+            } else if line.is_empty() {
+                self.skipped += 1;
+            } else {
+                let comment = line.strip_prefix(b"# HELP ").or_else(|| line.strip_prefix(b"# UNIT "));
+                if !unneeded.is_some_and(|family| family.begins(comment.unwrap_or(line))) {
+                    break;
+                }
+                samples += usize::from(comment.is_none());
+            }
+            self.rest = &self.rest[length + 1..];
+            self.line += 1;
+        }
+        samples
+    }
+
     /// Like [`next`](Iterator::next), but faster for labels that an earlier sample had.
     ///
     /// `find` looks up the [text](Labels::as_str) of such labels. If it has a result, the parser does not check the labels again,

@@ -148,6 +148,7 @@ struct Watched<S> {
     clock: Arc<dyn Clock>,
 }
 
+// It does not pass on the demand of the local router, because the rules of the central agent need all samples.
 #[async_trait]
 impl<S: Source> Source for Watched<S> {
     fn name(&self) -> &str {

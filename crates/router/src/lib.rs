@@ -68,6 +68,7 @@
 
 mod alert;
 mod calls;
+mod demand;
 mod deprecated;
 mod engine;
 mod guard;

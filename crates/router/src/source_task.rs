@@ -4,7 +4,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use tidegate_base::Random;
 use tidegate_event::{Cursor, Name};
-use tidegate_source::{Source, SourceError, SourceErrorKind};
+use tidegate_source::{MetricDemand, Source, SourceError, SourceErrorKind};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, timeout};
 
@@ -26,6 +26,7 @@ pub(crate) struct SourceTask {
     pub(crate) name: Name,
     pub(crate) source: Arc<dyn Source>,
     pub(crate) queue: IntakeQueue,
+    pub(crate) demand: MetricDemand,
     pub(crate) random: Random,
     /// Whether all its resources are retired.
     pub(crate) resting: watch::Receiver<bool>,
@@ -56,7 +57,7 @@ impl SourceTask {
 
     /// Opens the source and submits its intakes. Returns the error that closed it; `None` if its resources are retired.
     async fn flow(&mut self, cursor: Option<Cursor>, failures: &mut u32) -> Result<Option<SourceError>, Gone> {
-        let mut stream = match timeout(OPENING, self.source.open(cursor)).await {
+        let mut stream = match timeout(OPENING, self.source.open_with_demand(cursor, self.demand.clone())).await {
             Ok(Ok(stream)) => stream,
             Ok(Err(error)) => return Ok(Some(error)),
             Err(_) => {

@@ -78,9 +78,9 @@ impl<D: Detector> Detector for Accelerated<D> {
         self.detector.kind()
     }
 
-    /// Returns all inputs, because every sample advances the simulated time.
+    /// Also receives the samples of other detectors, because every sample advances the simulated time.
     fn inputs(&self) -> Inputs {
-        Inputs::all()
+        Inputs::passive().union(self.detector.inputs())
     }
 
     fn variation(&self) -> Option<Arc<dyn Variation>> {

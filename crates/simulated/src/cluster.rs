@@ -14,7 +14,7 @@ use tidegate_detect::Detector;
 use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{ControlPlaneEvent, Cursor, Name, Notification, Resource, Signal, time};
 use tidegate_mock_kurrentdb as kurrentdb;
-use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
+use tidegate_source::{Intake, MetricDemand, Source, SourceError, SourceErrorKind};
 use tidegate_source_kurrentdb::{KurrentDb, KurrentDbError};
 use tokio::task::JoinSet;
 
@@ -267,9 +267,14 @@ impl Source for Cluster {
         "simulated"
     }
 
-    async fn open(
+    async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        self.open_with_demand(from, MetricDemand::default()).await
+    }
+
+    async fn open_with_demand(
         &self,
         _from: Option<Cursor>,
+        demand: MetricDemand,
     ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         let inner = &self.inner;
         let fail = |context: &str| SourceError::new(SourceErrorKind::Misconfigured, context);
@@ -287,7 +292,7 @@ impl Source for Cluster {
         let source = inner.source().map_err(|error| fail("cannot monitor the simulated nodes").with_source(error))?;
         let started = Some(time::truncate(inner.clock.system_time()));
         *inner.position() = Position { started, elapsed: Duration::ZERO };
-        let intakes = source.open(None).await?;
+        let intakes = source.open_with_demand(None, demand).await?;
         let (sender, notifications) = mpsc::unbounded();
         let mut running = JoinSet::new();
         running.spawn(Arc::clone(inner).run(nodes, sender));

@@ -71,6 +71,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod ack;
+mod demand;
 mod deprecated;
 mod error;
 mod inspection;
@@ -80,6 +81,8 @@ mod source;
 #[doc(hidden)]
 pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
+#[doc(hidden)]
+pub use demand::MetricDemand;
 #[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::Taken;

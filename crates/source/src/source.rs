@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use futures_util::stream::BoxStream;
 use tidegate_event::{Cursor, Signal};
 
-use crate::{Ack, SourceError};
+use crate::{Ack, MetricDemand, SourceError};
 
 /// A batch of signals from a source.
 ///
@@ -89,6 +89,17 @@ pub trait Source: Send + Sync {
     /// # Errors
     /// If the source cannot start now. The router tries again with backoff, after at most a minute.
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError>;
+
+    /// Like [`open`](Self::open), but the source may skip the metrics that `demand` excludes. It must still send those that the
+    /// router itself reads, such as the figures on the status page.
+    #[doc(hidden)]
+    async fn open_with_demand(
+        &self,
+        from: Option<Cursor>,
+        _demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        self.open(from).await
+    }
 }
 
 #[async_trait]
@@ -100,6 +111,14 @@ impl<T: Source + ?Sized> Source for Box<T> {
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         (**self).open(from).await
     }
+
+    async fn open_with_demand(
+        &self,
+        from: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        (**self).open_with_demand(from, demand).await
+    }
 }
 
 #[async_trait]
@@ -110,5 +129,13 @@ impl<T: Source + ?Sized> Source for Arc<T> {
 
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         (**self).open(from).await
+    }
+
+    async fn open_with_demand(
+        &self,
+        from: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        (**self).open_with_demand(from, demand).await
     }
 }

@@ -11,6 +11,7 @@ const MAX_MESSAGE: usize = 300;
 pub(crate) fn check(body: &[u8]) {
     for format in [Format::Text, Format::OpenMetrics] {
         check_items(body, format);
+        check_skipping(body, format);
         for (first, second) in halves(body) {
             let parts = [parse(first, format), parse(second, format)].concat();
             assert_eq!(parts, parse(body, format), "two halves parse like the whole body");
@@ -60,6 +61,18 @@ fn check_items(body: &[u8], format: Format) {
         }
     }
     assert!(samples.line() <= lines.len() && items + samples.skipped() <= samples.line());
+}
+
+/// Skipping some families must not change the samples of the others.
+fn check_skipping(body: &[u8], format: Format) {
+    let is_unneeded = |family: &str| family.len().is_multiple_of(2);
+    let needed = |sample: Sample<'_>| (!is_unneeded(sample.family.name)).then(|| Values::from(&sample));
+    let mut samples = Samples::new(body, format);
+    let skipping = std::iter::from_fn(|| {
+        samples.skip_families(|family, _| is_unneeded(family));
+        samples.next()
+    });
+    assert!(skipping.flatten().filter_map(needed).eq(Samples::new(body, format).flatten().filter_map(needed)));
 }
 
 fn check_sample(sample: &Sample<'_>, limits: &Limits) {

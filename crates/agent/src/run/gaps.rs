@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use chrono::{DateTime, Utc};
 use tidegate::detect::internal::METRICS_MISSING;
-use tidegate::detect::{Detector, Finding};
+use tidegate::detect::{Detector, Finding, Inputs};
 use tidegate::event::internal::{LOGS_PART, LOGS_READABLE};
 use tidegate::event::{Event, Resource, Sample, Signal};
 
@@ -68,6 +68,10 @@ impl GapWatch {
 impl Detector for GapWatch {
     fn kind(&self) -> &'static str {
         "gaps"
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::passive()
     }
 
     fn observe(&mut self, signal: &Signal, _findings: &mut Vec<Finding>) {

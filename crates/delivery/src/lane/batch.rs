@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, Name};
+use tidegate_event::{Event, EventKind, Name};
 use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
 use tidegate_store::{Change, Position};
 
@@ -19,7 +19,7 @@ use super::gate::{Admission, Gate};
 use super::record::{LaneRecord, Rewound, batch_key};
 use super::{Action, DeadLetter, Ticket, later, size, sooner};
 use crate::saved::record::Record;
-use crate::{Integration, Policy, Subscription};
+use crate::{Integration, MetricSelection, Policy, Subscription};
 
 /// How often the cursor is saved. A crash repeats what was delivered since.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -190,6 +190,12 @@ impl BatchLane {
     #[doc(hidden)]
     pub fn takes(&self, event: &Event) -> bool {
         self.subscription.takes(&self.integration, event)
+    }
+
+    /// Returns the metrics that it delivers, if any.
+    #[doc(hidden)]
+    pub fn metrics(&self) -> Option<&MetricSelection> {
+        self.subscription.kinds().contains(EventKind::Metric).then(|| self.subscription.metrics())
     }
 
     fn record(&self, cursor: Position) -> Change {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use proptest::prelude::*;
-use tidegate_exposition::{Format, Part, Sample, Samples};
+use tidegate_exposition::{Format, Kind, Part, Sample, Samples};
 
 /// Name, content and format of each recorded body.
 fn fixtures() -> Vec<(String, String, Format)> {
@@ -123,5 +123,22 @@ proptest! {
             .collect::<Vec<_>>();
         let first = first + "\n";
         prop_assert_eq!([parse(&first), parse(&second)].concat(), parse(&(first + &second)));
+    }
+}
+
+#[test]
+fn skipping_a_family_keeps_all_other_samples() {
+    let similar = "# TYPE ab gauge\r\nab 1\r\n\r\nab{x=\"y\"} 2\nab1 3\n# TYPE cd gauge\ncd_count 4\n# TYPE ef counter\nef_total 5\n# EOF\n";
+    for (file, body, format) in fixtures().into_iter().chain([("similar".into(), similar.into(), Format::Text)]) {
+        let is_unneeded = |name: &str, kind| kind != Kind::Unknown && name.len().is_multiple_of(2);
+        let mut all = Samples::new(body.as_bytes(), format);
+        let mut samples = all.clone();
+        let skipping = std::iter::from_fn(|| {
+            samples.skip_families(is_unneeded);
+            samples.next()
+        });
+        let expected = all.by_ref().flatten().filter(|sample| !is_unneeded(sample.family.name, sample.family.kind));
+        assert!(skipping.flatten().map(|one| values(&one)).eq(expected.map(|one| values(&one))), "{file}");
+        assert_eq!((samples.line(), samples.has_ended()), (all.line(), all.has_ended()), "{file}");
     }
 }

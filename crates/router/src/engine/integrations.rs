@@ -8,14 +8,15 @@ mod selection;
 mod sink_issue;
 mod state;
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::{
-    BatchLane, Events, Inhibitions, Integration, Mute, OpenDeliveries, Pipeline, Recipient, RemovedIntegrations,
-    RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
+    BatchLane, Events, Inhibitions, Integration, MetricSelection, Mute, OpenDeliveries, Pipeline, Recipient,
+    RemovedIntegrations, RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
 };
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::Essentials;
@@ -180,16 +181,25 @@ impl Integrations {
         batches.filter(|(_, batch)| batch.takes(event)).map(|(name, _)| name)
     }
 
-    /// Returns whether any integration selects a log record or sample. Counts the series of a sample.
-    pub(super) fn admit(&mut self, event: &Event) -> bool {
-        let Event::Metric(sample) = event else { return self.subscribers(event).next().is_some() };
+    /// Returns whether any integration selects a log record, or samples with the same name and resource. Counts their series.
+    pub(super) fn admit(&mut self, events: &[impl Borrow<Event>]) -> bool {
+        let Some(first) = events.first().map(Borrow::borrow) else { return false };
         let mut is_selected = false;
-        for state in self.all.values_mut().filter(|state| state.batch.as_ref().is_some_and(|batch| batch.takes(event)))
+        for state in self.all.values_mut().filter(|state| state.batch.as_ref().is_some_and(|batch| batch.takes(first)))
         {
-            state.series.add(sample, state.integration.sink().profile());
+            let samples = events.iter().filter_map(|event| match event.borrow() {
+                Event::Metric(sample) => Some(sample),
+                _ => None,
+            });
+            state.series.add(samples, state.integration.sink().profile());
             is_selected = true;
         }
         is_selected
+    }
+
+    /// Returns the selections of the integrations that receive metrics.
+    pub(super) fn metric_selections(&self) -> impl Iterator<Item = MetricSelection> {
+        self.all.values().filter_map(|state| state.batch.as_ref()?.metrics().cloned())
     }
 
     /// Returns the essential metrics that a sample completes, if any integration selects them.

@@ -32,7 +32,7 @@ use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{
     ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, set_problem};
+use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, is_built_in_metric, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
 };
@@ -54,12 +54,14 @@ use self::shard::Shard;
 pub(super) use self::shard::plain;
 use self::stories::Stories;
 use super::effects::Effects;
+use crate::demand::Demand;
 use crate::{Alert, AlertStatus, Mute, OWN_KINDS, Readings, ResponseTimes, RouterBuilder};
 
 pub(super) struct Issues {
     clock: Arc<dyn Clock>,
     ledger: Ledger,
     detectors: Detectors,
+    demand: Demand,
     progress: Progress,
     blind_spots: BlindSpots,
     coverage: CoverageTracker,
@@ -140,6 +142,7 @@ impl Issues {
             clock: Arc::clone(&parts.clock),
             shard: Shard::new(parts.shard.as_deref(), &ledger),
             ledger,
+            demand: Demand::new(parts.detectors.iter().map(Detector::inputs).collect()),
             detectors: Detectors::new(std::mem::take(&mut parts.detectors)),
             progress,
             blind_spots: BlindSpots::default(),
@@ -211,6 +214,15 @@ impl Issues {
 
     pub(super) fn latest(&self) -> Latest<'_> {
         Latest { ledger: &self.ledger, notifications: &self.notifications }
+    }
+
+    pub(super) fn demand(&self) -> &Demand {
+        &self.demand
+    }
+
+    /// Returns whether a detector, or the router itself, may need each series of a metric.
+    pub(super) fn reads(&self, metric: &str) -> bool {
+        is_built_in_metric(metric) || self.detectors.require(metric)
     }
 
     /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.

@@ -12,6 +12,7 @@ mod effects;
 mod error_text;
 mod freezes;
 mod history;
+mod inputs;
 mod integrations;
 mod issues;
 mod listeners;
@@ -22,15 +23,11 @@ mod sources;
 mod start;
 mod storage;
 
-use std::borrow::Borrow;
-use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{later, sooner};
-use tidegate_event::internal::is_only_for_detectors;
-use tidegate_event::{Event, Name, Sample, Signal};
-use tidegate_source::Intake;
+use tidegate_event::Name;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -46,7 +43,7 @@ use self::listeners::Listeners;
 use self::mutes::Mutes;
 pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
-use self::storage::{Ended, LAST_SAVE, Lines, Paced, Settled, Storage, store_issue};
+use self::storage::{Ended, LAST_SAVE, Settled, Storage, store_issue};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input};
 use crate::lease::{LeaseWatch, STOPPED};
@@ -101,7 +98,8 @@ impl Engine {
 
     /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
     async fn serve(&mut self, mut channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
-        self.sources.start();
+        self.update_demand();
+        self.sources.start(self.issues.demand());
         self.update_listeners();
         let mut inputs = Vec::new();
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
@@ -356,118 +354,5 @@ impl Engine {
         let configured = Configured { keys, resources: self.sources.resources() };
         self.history.remove(&self.issues.dropped_resources(&configured.resources), &configured.resources);
         self.step(|engine| engine.issues.close_orphans(configured));
-    }
-}
-
-/// The inputs of the sources.
-impl Engine {
-    /// Processes an input. Its effects are saved together.
-    fn take(&mut self, input: Input) {
-        self.follow_clock();
-        let mut lines = Lines::default();
-        match input {
-            Input::Intake { source, intake, room } => {
-                lines.permits.push(room);
-                self.take_intake(source, intake, &mut lines);
-            }
-            Input::Issue { key, condition, ack } => {
-                self.step(|engine| engine.issues.take_raised(key, condition));
-                self.storage.confirm_after_save(ack);
-            }
-            Input::Alerts { alerts, refused, ack, room: _room } => {
-                let (effects, refusal) = self.issues.take_alerts(&alerts);
-                self.sources.note_alerts(self.clocks.machine.now());
-                self.apply(effects);
-                // The caller may not wait any more.
-                let _ = refused.send(refusal);
-                self.storage.confirm_after_save(ack);
-            }
-            Input::Closed { source, error, resume } => {
-                if let Some(error) = error {
-                    self.issues.coverage_tracker().set_unavailable(&self.sources.name(Some(source)));
-                    self.step(|engine| engine.sources.failed(source, &error, engine.clocks.machine.now()));
-                }
-                // The source task may have ended.
-                let _ = resume.send(self.sources.cursor(source));
-            }
-            Input::Up { source } => self.sources.opened(source, self.clocks.machine.now()),
-            Input::Ended { source } => self.step(|engine| engine.sources.ended(source)),
-        }
-        self.storage.add_lines(lines);
-    }
-
-    fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
-        let subscribers = self.integrations.pace_setters(&intake);
-        if let Some(source) = source {
-            self.sources.note_failures(source, &intake.signals, self.clocks.machine.now());
-        }
-        self.issues.coverage_tracker().observe(&self.sources.name(source), &intake.signals);
-        for signal in intake.signals {
-            self.take_signal(signal, lines);
-        }
-        let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
-        if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
-            lines.events.clear();
-        }
-        if let Some(source) = source {
-            self.sources.note_intake(source, lines, is_tracked, self.clocks.machine.now());
-        }
-        if let Some((source, cursor)) = source.zip(intake.cursor) {
-            self.step(|engine| engine.sources.advance(source, cursor, lines, engine.storage.has_unwritten_lines()));
-        }
-        match source.filter(|_| !subscribers.is_empty()) {
-            Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
-            // An acknowledgement of logs also selects their queue, so that they stay in order.
-            None => lines.acks.extend(Some(intake.ack).filter(|ack| ack.is_awaited() || ack.is_for_logs())),
-        }
-    }
-
-    fn take_signal(&mut self, mut signal: Signal, lines: &mut Lines) {
-        if let Signal::Event(Event::Notification(notification)) = &mut signal {
-            self.issues.latest().notifications.distinguish(notification);
-        }
-        let mut ratios = Vec::new();
-        let effects = self.issues.take(&signal, &mut ratios);
-        if matches!(signal, Signal::Event(Event::Log(_))) {
-            self.storage.keep_log_issues(&effects.events);
-        }
-        self.apply(effects);
-        for ratio in ratios {
-            self.take_sample(ratio, lines);
-        }
-        match signal {
-            Signal::Event(Event::Metric(sample)) => self.take_sample(sample, lines),
-            Signal::Event(event @ Event::Log(_)) => {
-                let event = Arc::new(event);
-                self.issues.add_line(&event);
-                self.take_line(event, lines);
-            }
-            Signal::Event(Event::Notification(notification)) => {
-                let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
-                self.storage.add(changes);
-                let notification = Arc::new(Event::Notification(notification));
-                self.additions.keep(&notification, self.issues.latest().notifications);
-                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
-            }
-            Signal::Retired { .. } | Signal::Restored { .. } => {
-                self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
-            }
-            Signal::Event(Event::Issue(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
-        }
-    }
-
-    fn take_sample(&mut self, sample: Sample, lines: &mut Lines) {
-        for essential in self.integrations.essentials(&sample) {
-            self.take_line(Event::Metric(essential), lines);
-        }
-        if !is_only_for_detectors(&sample) {
-            self.take_line(Event::Metric(sample), lines);
-        }
-    }
-
-    fn take_line(&mut self, event: impl Borrow<Event> + Into<Arc<Event>>, lines: &mut Lines) {
-        if self.integrations.admit(event.borrow()) || self.additions.needs_lines() {
-            lines.events.push(event.into());
-        }
     }
 }

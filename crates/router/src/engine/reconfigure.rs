@@ -1,5 +1,6 @@
 //! Adds, replaces and removes sources and integrations while the router runs.
 
+use tidegate_delivery::MetricSelection;
 use tidegate_event::{Name, Resource};
 use tokio::sync::mpsc;
 
@@ -94,7 +95,14 @@ impl Engine {
         self.step(|engine| engine.issues.change_resources(&dropped, named));
         self.issues.forget(&dropped);
         self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
-        self.sources.start();
+        self.sources.start(self.issues.demand());
+    }
+
+    /// Passes the metrics that the integrations select to the sources.
+    pub(super) fn update_demand(&self) {
+        // The selection of an integration that has not been added again is unknown.
+        let awaited = self.additions.needs_lines().then(MetricSelection::default);
+        self.issues.demand().set_selections(self.integrations.metric_selections().chain(awaited).collect());
     }
 
     /// Ends a takeover, and the wait for the sources and integrations from before the start.
@@ -105,6 +113,7 @@ impl Engine {
             self.close_orphans();
             self.issues.forget(&dropped);
             self.update_listeners();
+            self.update_demand();
         }
     }
 }

@@ -25,6 +25,7 @@ impl Engine {
             Request::Change(command, reply) => {
                 let result = self.execute(command, inbox).await;
                 self.update_listeners();
+                self.update_demand();
                 drop(reply.send(result));
             }
             Request::Mute(change, reply) => self.request(reply, |engine| engine.change_mute(change)),

@@ -24,6 +24,7 @@ use super::effects::Effects;
 use super::error_text::source_error_text;
 use super::storage::Lines;
 use crate::SOURCE_UNAVAILABLE;
+use crate::demand::Demand;
 use crate::intake_queue::IntakeQueue;
 use crate::source_task::SourceTask;
 use crate::status::SourceStatus;
@@ -166,15 +167,22 @@ impl Sources {
     }
 
     /// Starts the sources that do not run yet.
-    pub(super) fn start(&mut self) {
+    pub(super) fn start(&mut self, demand: &Demand) {
         while self.tasks.try_join_next().is_some() {}
         for (&number, state) in self.all.iter_mut().filter(|(_, state)| state.task.is_none()) {
             let source = Arc::clone(&state.source);
             let resting = state.resting.subscribe();
             let name = state.name.clone();
             let cursor = self.positions.get(&name).and_then(Position::resume_at);
-            let task =
-                SourceTask { number, name, source, queue: self.queue.clone(), random: self.random.fork(), resting };
+            let task = SourceTask {
+                number,
+                name,
+                source,
+                queue: self.queue.clone(),
+                demand: demand.for_source(),
+                random: self.random.fork(),
+                resting,
+            };
             state.task = Some(self.tasks.spawn(task.run(cursor)));
         }
     }

@@ -9,10 +9,16 @@ use tidegate_event::{Event, LogRecord, Resource, Sample, Signal};
 use crate::world::{World, run, wait};
 
 #[derive(Clone)]
-struct Recorder {
+pub(crate) struct Recorder {
     kind: &'static str,
     inputs: Inputs,
-    received: Arc<Mutex<Vec<String>>>,
+    pub(crate) received: Arc<Mutex<Vec<String>>>,
+}
+
+impl Recorder {
+    pub(crate) fn new(kind: &'static str, inputs: Inputs) -> Self {
+        Self { kind, inputs, received: Arc::default() }
+    }
 }
 
 impl Detector for Recorder {
@@ -47,7 +53,7 @@ async fn detectors_receive_their_inputs_also_after_others_have_panicked() {
         ("two", Inputs::none().with_metrics(["a", "b"]), "a b other a b"),
         ("logs", Inputs::none().with_logs(), "log other"),
     ]
-    .map(|(kind, inputs, expected)| (Recorder { kind, inputs, received: Arc::default() }, expected));
+    .map(|(kind, inputs, expected)| (Recorder::new(kind, inputs), expected));
     let world = World::new();
     let boxed = recorders.iter().map(|(recorder, _)| Box::new(recorder.clone()) as _);
     let router = run(world.router().with_detectors(boxed)).await;
@@ -67,7 +73,7 @@ async fn detectors_receive_their_inputs_also_after_others_have_panicked() {
 #[tokio::test(start_paused = true)]
 async fn detector_receives_each_revision_of_a_notification_once() {
     let world = World::new();
-    let recorder = Recorder { kind: "deploys", inputs: Inputs::none(), received: Arc::default() };
+    let recorder = Recorder::new("deploys", Inputs::none());
     let router = run(world.router().with_detector(recorder.clone())).await;
     for revision in [0, 0, 1, 0, 1] {
         router.publish(world.notification("deploy", revision)).await;

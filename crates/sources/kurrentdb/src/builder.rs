@@ -308,6 +308,7 @@ impl KurrentDbBuilder {
             timeout: TIMEOUT.min(interval),
             pace,
             license_interval: paced(LICENSE_INTERVAL),
+            demand: tidegate_source::MetricDemand::default(),
             include: self.include,
             exclude: self.exclude,
             has_original_names: self.has_original_names,

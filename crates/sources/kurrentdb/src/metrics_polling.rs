@@ -9,6 +9,7 @@ use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MI
 use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
 use tidegate_event::{Name, Presence, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
+use tidegate_source::MetricDemand;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::Response;
@@ -46,6 +47,7 @@ pub(crate) struct MetricsSettings {
     pub(crate) pace: f64,
     /// The time between two requests for the license.
     pub(crate) license_interval: Duration,
+    pub(crate) demand: MetricDemand,
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
     pub(crate) has_original_names: bool,
@@ -79,6 +81,7 @@ pub(crate) struct MetricsPoller {
     node: Node,
     resource: Resource,
     reader: Reader,
+    demand: MetricDemand,
     pub(crate) watchdog: Watchdog,
     /// All nodes of the cluster.
     pub(crate) nodes: Arc<[Node]>,
@@ -130,6 +133,7 @@ impl MetricsPoller {
         Self {
             resource: settings.resource(&node),
             reader: settings.reader(&node),
+            demand: settings.demand.clone(),
             watchdog: Watchdog::default(),
             nodes: Arc::new([]),
             interval: settings.interval,
@@ -313,7 +317,9 @@ impl MetricsPoller {
         if let Some(version) = self.latest.read(&self.node.name, |node| node.version.clone()) {
             self.reader.set_version(&version);
         }
-        self.reader.read(&response.body, &response.content_type, at).map_err(|error| error.to_string())
+        self.reader
+            .read_needed(&response.body, &response.content_type, &self.demand, at)
+            .map_err(|error| error.to_string())
     }
 
     async fn request(&mut self) -> Result<Response, String> {

@@ -10,7 +10,7 @@ use tidegate_base::Secret;
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
 use tidegate_event::{ClusterState, Cursor, Name, Resource};
 use tidegate_scrape::Filter;
-use tidegate_source::{Inspection, Intake, Source, SourceError};
+use tidegate_source::{Inspection, Intake, MetricDemand, Source, SourceError};
 
 use crate::builder::METRICS_INTERVAL;
 use crate::client::Credentials;
@@ -295,6 +295,18 @@ impl Source for KurrentDb {
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         let poller = Poller::start(&self.inner, from.as_ref());
         Ok(stream::unfold(poller, async |mut poller| poller.next().await.map(|intake| (intake, poller))).boxed())
+    }
+
+    async fn open_with_demand(
+        &self,
+        from: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let mut inner = Inner::clone(&self.inner);
+        if let Some(settings) = &mut inner.metrics {
+            settings.demand = demand;
+        }
+        Self::new(inner).open(from).await
     }
 }
 

@@ -1,10 +1,11 @@
 //! Converts a response to samples, a few at a time.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::saturate;
+use tidegate_event::internal::{is_built_in_metric, saturate};
 use tidegate_event::{Labels, Name, Resource, Sample, SampleKind, Signal, text};
 use tidegate_exposition::{Format, LineError, Part, Sample as TargetSample, Samples};
 use tidegate_scrape::{Filter, SeriesTracker, Texts};
+use tidegate_source::MetricDemand;
 
 use crate::client::Body;
 
@@ -17,6 +18,7 @@ pub(crate) struct Reader<'a> {
     lines: Samples<'a>,
     format: Format,
     filter: &'a Filter,
+    demand: &'a MetricDemand,
     max_series: usize,
     resource: &'a Resource,
     at: DateTime<Utc>,
@@ -37,6 +39,8 @@ struct Metric {
     name: Name,
     unit: Name,
     kind: Option<SampleKind>,
+    /// The series of other metrics are only counted.
+    is_needed: bool,
 }
 
 /// The result of a valid response.
@@ -52,6 +56,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn new(
         body: &'a Body,
         filter: &'a Filter,
+        demand: &'a MetricDemand,
         max_series: usize,
         resource: &'a Resource,
         at: DateTime<Utc>,
@@ -69,6 +74,7 @@ impl<'a> Reader<'a> {
             lines: if body.format == Format::Text { lines.with_complete_body() } else { lines },
             format: body.format,
             filter,
+            demand,
             max_series,
             resource,
             at,
@@ -118,6 +124,9 @@ impl<'a> Reader<'a> {
         }
         self.series += 1;
         self.has_up |= line.name == "up" && line.labels.iter().next().is_none();
+        if !metric.is_needed {
+            return None;
+        }
         let value = saturate(line.value);
         let mut sample =
             Sample::new(metric.name.clone(), self.resource.clone(), value, metric.unit.clone(), self.at).ok()?;
@@ -133,6 +142,7 @@ impl<'a> Reader<'a> {
             name: texts.name(line.name),
             unit: texts.name(tidegate_scrape::unit(line)),
             kind: tidegate_scrape::kind(line),
+            is_needed: is_built_in_metric(line.name) || self.demand.includes(line.name),
         })
     }
 

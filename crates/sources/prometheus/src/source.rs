@@ -12,7 +12,7 @@ use tidegate_base::{Clock, SystemClock};
 use tidegate_event::{Cursor, Labels, Resource, Signal};
 use tidegate_exposition::Part;
 use tidegate_scrape::{Filter, SeriesTracker, Texts};
-use tidegate_source::{Inspection, Intake, Source, SourceError, SourceErrorKind};
+use tidegate_source::{Inspection, Intake, MetricDemand, Source, SourceError, SourceErrorKind};
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
@@ -40,6 +40,7 @@ const INSPECTIONS: usize = 64;
 pub struct Prometheus {
     shared: Arc<Shared>,
     clock: Arc<dyn Clock>,
+    demand: MetricDemand,
 }
 
 struct Shared {
@@ -65,7 +66,7 @@ impl Prometheus {
             texts: Mutex::default(),
             settings,
         };
-        Ok(Self { shared: Arc::new(shared), clock: Arc::new(SystemClock::new()) })
+        Ok(Self { shared: Arc::new(shared), clock: Arc::new(SystemClock::new()), demand: MetricDemand::default() })
     }
 
     /// Sets the clock for the time of samples. Default: the system clock.
@@ -124,7 +125,7 @@ impl Prometheus {
     ) -> Result<Summary, String> {
         let Shared { settings, client, filter, .. } = &*self.shared;
         let body = client.get(&target.url).await?;
-        let mut reader = Reader::new(&body, filter, settings.max_series, &target.resource, at)?;
+        let mut reader = Reader::new(&body, filter, &self.demand, settings.max_series, &target.resource, at)?;
         while let Some(signals) = self.with_texts(target, |texts| reader.next_batch(texts, tracker)) {
             match output {
                 // If the stream was dropped, this task is being aborted.
@@ -197,6 +198,14 @@ impl Source for Prometheus {
             Poll::Pending => intakes.poll_recv(context).map(|intake| intake.map(Ok)),
         });
         Ok(intakes.boxed())
+    }
+
+    async fn open_with_demand(
+        &self,
+        from: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        Self { demand, ..self.clone() }.open(from).await
     }
 }
 

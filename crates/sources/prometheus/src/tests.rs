@@ -9,7 +9,7 @@ use http::Response;
 use tidegate_base::Secret;
 use tidegate_detect::{Condition, Detector as _};
 use tidegate_event::{Event, Labels, Resource, SampleKind, Signal};
-use tidegate_source::Source as _;
+use tidegate_source::{MetricDemand, Source as _};
 use tidegate_testkit::server::{Fault, Server, text};
 
 use crate::reader::{BATCH, Summary};
@@ -291,4 +291,12 @@ fn a_target_is_an_issue_from_the_second_failure_to_the_first_success() {
         }));
     }
     assert_eq!(changes, [(4, "open"), (6, "closed")]);
+}
+
+#[tokio::test]
+async fn series_that_nothing_selects_only_count_towards_the_limit() {
+    let server = Server::start(|_| text(200, "a 1\nb 2\nc 3\n")).await;
+    let source = source(&[&server.url()], |settings| settings.max_series = 2).expect("valid");
+    let mut stream = source.open_with_demand(None, MetricDemand::new(|name| name != "a")).await.expect("opened");
+    assert_eq!(lines(&stream.next().await.expect("no end").expect("an intake").signals), "b{} 2 1");
 }

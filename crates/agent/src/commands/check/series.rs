@@ -49,7 +49,7 @@ impl Series {
     fn add(&mut self, sample: &Sample) {
         for (integration, count) in &mut self.counts {
             if integration.subscription().selects_sample(sample) {
-                count.add(sample, integration.sink().profile());
+                count.add([sample], integration.sink().profile());
             }
         }
     }

@@ -30,7 +30,9 @@ impl Issues {
         self.call_detectors(None, |detector, _| {
             found.extend(detector.blind_spot().map(|spot| (Name::from(detector.kind()), spot)));
         });
-        self.blind_spots.update(found, self.detectors.received_metrics(), now);
+        let skipped = if found.is_empty() { Vec::new() } else { self.demand.skipped() };
+        let metrics = self.detectors.received_metrics().chain(skipped.iter().map(|name| &**name));
+        self.blind_spots.update(found, metrics, now);
         self.coverage.set_blind_spots(self.blind_spots.iter());
     }
 

@@ -32,6 +32,10 @@ impl Detectors {
         self.readers.received_metrics()
     }
 
+    pub(super) fn require(&self, metric: &str) -> bool {
+        self.readers.require(metric)
+    }
+
     /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
     /// the panics.
     pub(super) fn call(

@@ -5,8 +5,7 @@ use tidegate_detect::{Detector, Inputs};
 use tidegate_event::internal::{LOGS_READABLE, SERIES_ENDED};
 use tidegate_event::{ClusterState, Event, Name, Signal};
 
-/// The most names of metrics that are kept.
-const MAX_METRICS: usize = 20_000;
+use crate::demand::MAX_METRICS;
 
 /// The positions of detectors in their list, by the signals that they read. Each list is in ascending order.
 pub(super) struct Readers {
@@ -16,6 +15,7 @@ pub(super) struct Readers {
     of_metric: HashMap<Name, Metric>,
     /// For the metrics that no detector names.
     of_other_metrics: Vec<usize>,
+    inputs: Vec<Inputs>,
 }
 
 struct Metric {
@@ -38,6 +38,7 @@ impl Readers {
             of_logs: positions(&Inputs::has_logs),
             of_metric: names.map(|name| (name.clone(), metric(name))).collect(),
             of_other_metrics: positions(&|inputs| inputs.metrics().is_none()),
+            inputs,
         }
     }
 
@@ -47,6 +48,12 @@ impl Readers {
 
     pub(super) fn received_metrics(&self) -> impl Iterator<Item = &str> {
         self.of_metric.iter().filter(|(_, metric)| metric.was_received).map(|(name, _)| &**name)
+    }
+
+    /// Returns whether a detector needs all samples of a metric.
+    pub(super) fn require(&self, name: &str) -> bool {
+        let readers = self.of_metric.get(name).map_or(&self.of_other_metrics, |metric| &metric.readers);
+        readers.iter().any(|position| self.inputs[*position].requires_metric(name))
     }
 
     /// Records the name of a metric that is new.

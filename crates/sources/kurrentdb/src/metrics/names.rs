@@ -39,13 +39,17 @@ pub(crate) struct Metric<'a> {
 
 impl<'a> Metric<'a> {
     pub(crate) fn new(sample: &Sample<'a>) -> Self {
-        let own = without_prefix(sample.name);
-        let name = own.unwrap_or(sample.name);
-        let name = if sample.part == Part::Value { name.strip_suffix("_total").unwrap_or(name) } else { name };
+        Self::named(sample.name, sample.part)
+    }
+
+    pub(crate) fn named(server_name: &'a str, part: Part) -> Self {
+        let own = without_prefix(server_name);
+        let name = own.unwrap_or(server_name);
+        let name = if part == Part::Value { name.strip_suffix("_total").unwrap_or(name) } else { name };
         Self {
             name: if own.is_some() { current(name) } else { name },
             is_own: own.is_some(),
-            is_legacy: sample.name.starts_with(LEGACY),
+            is_legacy: server_name.starts_with(LEGACY),
         }
     }
 }

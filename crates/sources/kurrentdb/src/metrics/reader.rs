@@ -1,8 +1,9 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{self, Audience, saturate};
 use tidegate_event::{Labels, Name, Resource, Sample, SampleKind};
-use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
+use tidegate_exposition::{Format, Kind, Limits, Part, Sample as ServerSample, Samples};
 use tidegate_scrape::Filter;
+use tidegate_source::MetricDemand;
 
 use super::inputs;
 use super::names::{self, Metric};
@@ -15,6 +16,7 @@ use crate::version::Version;
 
 /// Four times the most labels of any metric of the server. A sample with more is invalid.
 const LABEL_LIMIT: usize = 32;
+const HISTOGRAM_PARTS: [(&str, Part); 3] = [("_count", Part::Count), ("_sum", Part::Sum), ("_bucket", Part::Bucket)];
 
 /// Converts successive responses of one node's `/metrics` endpoint.
 #[derive(Debug, Clone)]
@@ -89,20 +91,39 @@ impl Reader {
     /// If the content type is not one of metrics, the body exceeds [`MOST_BYTES`](Self::MOST_BYTES), or it has no
     /// samples.
     pub fn read(&mut self, body: &[u8], content_type: &str, at: DateTime<Utc>) -> Result<Scrape, MetricsError> {
+        self.read_needed(body, content_type, &MetricDemand::default(), at)
+    }
+
+    /// Like [`read`](Self::read), but skips the families that neither tidegate nor `demand` needs.
+    pub(crate) fn read_needed(
+        &mut self,
+        body: &[u8],
+        content_type: &str,
+        demand: &MetricDemand,
+        at: DateTime<Utc>,
+    ) -> Result<Scrape, MetricsError> {
         let format = format(content_type)?;
         if body.len() > Self::MOST_BYTES {
             let message = format!("{} bytes exceed the limit of {}", body.len(), Self::MOST_BYTES);
             return Err(MetricsError::new(MetricsErrorKind::TooLarge, message));
         }
-        self.convert(&surrogates::join(body), format, at)
+        self.convert(&surrogates::join(body), format, demand, at)
     }
 
-    fn convert(&mut self, body: &[u8], format: Format, at: DateTime<Utc>) -> Result<Scrape, MetricsError> {
+    fn convert(
+        &mut self,
+        body: &[u8],
+        format: Format,
+        demand: &MetricDemand,
+        at: DateTime<Utc>,
+    ) -> Result<Scrape, MetricsError> {
         let mut converter = Converter::new(&self.options, &self.filter, at);
         // The poller adds the samples that it derives.
         converter.scrape.samples.reserve(self.last_count + self.last_count / 2);
         let mut samples = Samples::new(body, format).with_limits(Limits::default().with_labels(LABEL_LIMIT));
-        while let Some(item) = samples.next_with(texts::find_labels) {
+        loop {
+            converter.count += samples.skip_families(|family, kind| !converter.needs(family, kind, demand));
+            let Some(item) = samples.next_with(texts::find_labels) else { break };
             match item {
                 Ok((sample, labels)) => {
                     converter.add(&sample, labels);
@@ -253,6 +274,21 @@ impl<'a, 'b> Converter<'a, 'b> {
         } else {
             self.scrape.samples.extend(output.sample(sample, labels, &self.options.node, self.at));
         }
+    }
+
+    /// Returns whether tidegate or `demand` needs any metric of a family.
+    fn needs(&mut self, family: &str, kind: Kind, demand: &MetricDemand) -> bool {
+        let (metric, parts): (_, &[_]) = match kind {
+            _ if self.options.has_original_names => return true,
+            Kind::Counter | Kind::Gauge => (Metric::named(family, Part::Value), &[("", Part::Value)]),
+            Kind::Histogram => (Metric::named(family, Part::Count), &HISTOGRAM_PARTS),
+            _ => return true,
+        };
+        parts.iter().any(|&(suffix, part)| {
+            self.name.clear();
+            self.name.extend(["kurrentdb.", metric.name, suffix]);
+            inputs::is_input(&self.name) || (self.filter.includes(&self.name, part) && demand.includes(&self.name))
+        })
     }
 
     /// Returns whether the filter leaves out the last sample.

@@ -6,7 +6,7 @@ const FIRST_BYTE: u8 = 0xed;
 
 /// Returns a response with each pair of surrogates as one UTF-8 character.
 pub(super) fn join(mut body: &[u8]) -> Cow<'_, [u8]> {
-    if !body.contains(&FIRST_BYTE) {
+    if memchr::memchr(FIRST_BYTE, body).is_none() {
         return Cow::Borrowed(body);
     }
     let mut joined = Vec::with_capacity(body.len());

@@ -1,0 +1,162 @@
+//! Processes the inputs of the sources and the handle.
+
+use std::borrow::Borrow;
+use std::sync::Arc;
+
+use tidegate_event::internal::is_only_for_detectors;
+use tidegate_event::{Event, Sample, Signal};
+use tidegate_source::Intake;
+
+use super::Engine;
+use super::storage::{Lines, Paced};
+use crate::intake_queue::Input;
+
+impl Engine {
+    /// Processes an input. Its effects are saved together.
+    pub(super) fn take(&mut self, input: Input) {
+        self.follow_clock();
+        let mut lines = Lines::default();
+        match input {
+            Input::Intake { source, intake, room } => {
+                lines.permits.push(room);
+                self.take_intake(source, intake, &mut lines);
+            }
+            Input::Issue { key, condition, ack } => {
+                self.step(|engine| engine.issues.take_raised(key, condition));
+                self.storage.confirm_after_save(ack);
+            }
+            Input::Alerts { alerts, refused, ack, room: _room } => {
+                let (effects, refusal) = self.issues.take_alerts(&alerts);
+                self.sources.note_alerts(self.clocks.machine.now());
+                self.apply(effects);
+                // The caller may not wait any more.
+                let _ = refused.send(refusal);
+                self.storage.confirm_after_save(ack);
+            }
+            Input::Closed { source, error, resume } => {
+                if let Some(error) = error {
+                    self.issues.coverage_tracker().set_unavailable(&self.sources.name(Some(source)));
+                    self.step(|engine| engine.sources.failed(source, &error, engine.clocks.machine.now()));
+                }
+                // The source task may have ended.
+                let _ = resume.send(self.sources.cursor(source));
+            }
+            Input::Up { source } => self.sources.opened(source, self.clocks.machine.now()),
+            Input::Ended { source } => self.step(|engine| engine.sources.ended(source)),
+        }
+        self.storage.add_lines(lines);
+    }
+
+    fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
+        let subscribers = self.integrations.pace_setters(&intake);
+        if let Some(source) = source {
+            self.sources.note_failures(source, &intake.signals, self.clocks.machine.now());
+        }
+        self.issues.coverage_tracker().observe(&self.sources.name(source), &intake.signals);
+        self.take_signals(intake.signals, lines);
+        let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
+        if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
+            lines.events.clear();
+        }
+        if let Some(source) = source {
+            self.sources.note_intake(source, lines, is_tracked, self.clocks.machine.now());
+        }
+        if let Some((source, cursor)) = source.zip(intake.cursor) {
+            self.step(|engine| engine.sources.advance(source, cursor, lines, engine.storage.has_unwritten_lines()));
+        }
+        match source.filter(|_| !subscribers.is_empty()) {
+            Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
+            // An acknowledgement of logs also selects their queue, so that they stay in order.
+            None => lines.acks.extend(Some(intake.ack).filter(|ack| ack.is_awaited() || ack.is_for_logs())),
+        }
+    }
+
+    fn take_signals(&mut self, signals: Vec<Signal>, lines: &mut Lines) {
+        let mut signals = signals.into_iter();
+        while let Some(signal) = signals.next() {
+            // Most scraped metrics are only forwarded, so their further series bypass the detectors.
+            let first = forwarded_sample(&signal).filter(|first| !self.issues.reads(&first.name));
+            let further = first.map_or(0, |first| count_same_metric(first, signals.as_slice()));
+            self.take_signal(signal, lines);
+            if further > 0 {
+                self.take_series(signals.by_ref().take(further), lines);
+            }
+        }
+    }
+
+    /// Forwards samples that have the same name and resource.
+    fn take_series(&mut self, signals: impl Iterator<Item = Signal>, lines: &mut Lines) {
+        let start = lines.events.len();
+        for signal in signals {
+            if let Signal::Event(event) = signal {
+                lines.events.push(Arc::new(event));
+            }
+        }
+        if !self.integrations.admit(&lines.events[start..]) && !self.additions.needs_lines() {
+            lines.events.truncate(start);
+        }
+    }
+
+    fn take_signal(&mut self, mut signal: Signal, lines: &mut Lines) {
+        if let Signal::Event(Event::Notification(notification)) = &mut signal {
+            self.issues.latest().notifications.distinguish(notification);
+        }
+        let mut ratios = Vec::new();
+        let effects = self.issues.take(&signal, &mut ratios);
+        if matches!(signal, Signal::Event(Event::Log(_))) {
+            self.storage.keep_log_issues(&effects.events);
+        }
+        self.apply(effects);
+        for ratio in ratios {
+            self.take_sample(ratio, lines);
+        }
+        match signal {
+            Signal::Event(Event::Metric(sample)) => self.take_sample(sample, lines),
+            Signal::Event(event @ Event::Log(_)) => {
+                let event = Arc::new(event);
+                self.issues.add_line(&event);
+                self.take_line(event, lines);
+            }
+            Signal::Event(Event::Notification(notification)) => {
+                let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
+                self.storage.add(changes);
+                let notification = Arc::new(Event::Notification(notification));
+                self.additions.keep(&notification, self.issues.latest().notifications);
+                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
+            }
+            Signal::Retired { .. } | Signal::Restored { .. } => {
+                self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+            }
+            Signal::Event(Event::Issue(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
+        }
+    }
+
+    fn take_sample(&mut self, sample: Sample, lines: &mut Lines) {
+        for essential in self.integrations.essentials(&sample) {
+            self.take_line(Event::Metric(essential), lines);
+        }
+        if !is_only_for_detectors(&sample) {
+            self.take_line(Event::Metric(sample), lines);
+        }
+    }
+
+    fn take_line(&mut self, event: impl Borrow<Event> + Into<Arc<Event>>, lines: &mut Lines) {
+        if self.integrations.admit(&[event.borrow()]) || self.additions.needs_lines() {
+            lines.events.push(event.into());
+        }
+    }
+}
+
+/// Returns the sample of a signal, if integrations can receive it.
+fn forwarded_sample(signal: &Signal) -> Option<&Sample> {
+    match signal {
+        Signal::Event(Event::Metric(sample)) if !is_only_for_detectors(sample) => Some(sample),
+        _ => None,
+    }
+}
+
+/// Counts the forwarded samples at the start of `signals` that share the name and resource of `first`.
+fn count_same_metric(first: &Sample, signals: &[Signal]) -> usize {
+    let is_same = |sample: &&Sample| Arc::ptr_eq(&sample.name, &first.name) && sample.resource == first.resource;
+    signals.iter().map_while(forwarded_sample).take_while(is_same).count()
+}
