@@ -1,4 +1,4 @@
-//! The tables and their migrations. `docs/formats.md` describes them.
+//! The tables and their migrations. `docs/internals/formats.md` describes them.
 
 use std::time::Duration;
 

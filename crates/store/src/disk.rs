@@ -24,7 +24,7 @@
 //! # How the log works
 //! A log is a folder of append-only files, the *segments*. Appends that arrive during a sync are written and synced
 //! together. Positions number the events from 1. Each segment begins with a copy of the current marks, so marks outlive
-//! released segments. `docs/formats.md` describes the bytes.
+//! released segments. `docs/internals/formats.md` describes the bytes.
 //!
 //! The log needs no async runtime: one thread writes, another reads the events that are no longer in memory.
 //! [`DiskLog::driven`] creates a log without threads for simulations, and `SimulatedDisk` (feature `contract`)

@@ -1,4 +1,4 @@
-//! Each crate depends only on crates of lower layers. The table in `docs/design.md` assigns the layers, and
+//! Each crate depends only on crates of lower layers. The table in `docs/internals/design.md` assigns the layers, and
 //! `crates/README.md` lists each crate.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-const DESIGN: &str = include_str!("../../../docs/design.md");
+const DESIGN: &str = include_str!("../../../docs/internals/design.md");
 const MAP: &str = include_str!("../../README.md");
 
 /// The tests of every crate may use this one, and the harnesses in `tests`.
@@ -44,7 +44,7 @@ fn errors(metadata: &Value) -> Vec<String> {
         let folder = folder(metadata, package);
         match layer(&folder) {
             Some(layer) => drop(layers.insert(name, layer)),
-            None => errors.push(format!("{name} has no layer; add {folder} to the table in docs/design.md")),
+            None => errors.push(format!("{name} has no layer; add {folder} to the table in docs/internals/design.md")),
         }
     }
     for package in packages {
@@ -143,7 +143,7 @@ fn tests_may_use_the_testkit() {
 #[test]
 fn a_crate_without_a_layer_is_an_error() {
     for folder in ["crates/unknown", "crates/sinks", "crates/sinks/slack/inner", "tools/a"] {
-        let expected = format!("tidegate-a has no layer; add {folder} to the table in docs/design.md");
+        let expected = format!("tidegate-a has no layer; add {folder} to the table in docs/internals/design.md");
         assert_eq!(errors(&workspace(folder, "tidegate-b", "crates/base", None)), [expected]);
     }
 }

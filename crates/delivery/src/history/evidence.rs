@@ -1,4 +1,4 @@
-//! The charts, cluster state and log lines that are saved for an episode. `docs/formats.md` describes the record.
+//! The charts, cluster state and log lines that are saved for an episode. `docs/internals/formats.md` describes the record.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Compares a single issue or a group with what the destination has. This is the table in `docs/design.md`.
+//! Compares a single issue or a group with what the destination has. This is the table in `docs/internals/design.md`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The saved form of a daily history. `docs/formats.md` describes it.
+//! The saved form of a daily history. `docs/internals/formats.md` describes it.
 
 use chrono::{DateTime, NaiveDate, Utc};
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,5 @@
 //! Encodes events. The first byte is the kind, the fields follow in a fixed order, and new fields are added at the end.
-//! See `docs/formats.md`.
+//! See `docs/internals/formats.md`.
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{EncodedLabels, Saved, saved};

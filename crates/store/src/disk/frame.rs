@@ -1,4 +1,4 @@
-//! Frames, the units of a segment: a header and checksummed contents. See `docs/formats.md`.
+//! Frames, the units of a segment: a header and checksummed contents. See `docs/internals/formats.md`.
 
 use crc32c::{crc32c, crc32c_append};
 

@@ -43,7 +43,7 @@ fn closed_log() -> SimulatedDisk {
     disk
 }
 
-/// Returns the frames of a segment, as described in `docs/formats.md`.
+/// Returns the frames of a segment, as described in `docs/internals/formats.md`.
 fn frames(bytes: &[u8]) -> Vec<Range<usize>> {
     let mut frames = Vec::new();
     let mut at = 64;
