@@ -98,26 +98,26 @@ fn with_program_name(mut command: clap::Command) -> clap::Command {
 pub(crate) enum Command {
     /// Monitor and send alerts until stopped
     ///
-    /// Uses the configuration file FILE, or tidegate.toml if this folder has one. Without a file, or with one of the
-    /// other flags, monitors this machine and prints issues on the terminal.
+    /// Reads the configuration from FILE, or from tidegate.toml in the current directory. Without a configuration file,
+    /// or with a flag that replaces it, monitors this machine and prints issues on the terminal.
     ///
     /// Issues go to standard output, log messages to standard error. On a terminal, the last line shows the current
     /// state. Press Ctrl-C to stop, and again to stop without waiting for deliveries.
     ///
-    /// Write durations as 500ms, 30s, 1h30m or 2d, and shares as 0.8 or 80%. The environment variable TIDEGATE_LOG sets
-    /// the log level: error, warn (default), info, debug or trace. To raise it for one module:
+    /// Write durations as 500ms, 30s, 1h30m or 2d, and fractions as 0.8 or 80%. The environment variable TIDEGATE_LOG
+    /// sets the log level: error, warn (default), info, debug or trace. To raise it for one module:
     /// warn,tidegate_router=debug.
     ///
     /// Exit codes: 0 stopped by a signal, 1 failed, 2 invalid arguments or configuration.
     Run(Box<RunArgs>),
-    /// Write a first configuration file
+    /// Create a configuration file
     ///
     /// Prompts for the nodes, the integrations and their credentials. Saves each secret in a file that only you can
     /// read. With flags, there are no prompts:
     ///
     ///   {program} init --node https://node1:2113 --cluster orders --integration slack=C0123456789
     Init(InitArgs),
-    /// Convert the configuration file of Alertmanager
+    /// Convert an Alertmanager configuration file
     ///
     /// Converts routes, receivers, inhibition rules and weekly time intervals, and lists all other settings. Only you
     /// can read the new file, because it contains the secrets of the original.
@@ -126,19 +126,19 @@ pub(crate) enum Command {
     ///
     /// Lists every error with its line, column and fix. Sends no message.
     ///
-    /// Exit codes: 0 valid, 1 a check of a service failed, 2 invalid.
+    /// Exit codes: 0 valid, 1 a service check failed, 2 invalid.
     Check(CheckArgs),
     /// Check the credentials of each integration and send a test message
     ///
-    /// The messages are marked as tests. Integrations that accept only issues get a test issue, which closes at once. To
-    /// test whether a pager rings, use --severity critical.
+    /// The messages are marked as tests. Integrations that accept only issues get a test issue, which closes at once.
+    /// To test whether an integration pages you, use --severity critical.
     ///
     /// Exit codes: 0 all tests passed, 1 a test failed, 2 invalid arguments or configuration.
     Test(TestArgs),
     /// Print what an integration would send for a sample issue or group
     ///
-    /// For example: {program} preview ops alertname=NodeDown team=db. Applies the routes, groups and templates of the file,
-    /// and masks the secrets. Sends nothing.
+    /// For example: {program} preview ops alertname=NodeDown team=db. Applies the routes, groups and templates in the
+    /// configuration file, and masks the secrets. Sends nothing.
     Preview(PreviewArgs),
     /// List the series that the sources measure, with their values
     ///
@@ -153,8 +153,8 @@ pub(crate) enum Command {
     ///
     /// For example: {program} test-rule slow-flushes samples.jsonl
     ///
-    /// Reads the JSON lines of "{program} metrics --json", Prometheus text with timestamps, and logs in the formats of the
-    /// source tail. Sends nothing.
+    /// Reads the JSON lines of "{program} metrics --json", Prometheus text with timestamps, and logs in any format that
+    /// the tail source supports. Sends nothing.
     ///
     /// Exit codes: 0 tested, 1 the rule matches nothing, 2 invalid arguments or configuration.
     TestRule(TestRuleArgs),
@@ -173,11 +173,10 @@ pub(crate) enum Command {
     /// Record how a KurrentDB cluster fails, to examine or report a false or missing alert
     ///
     /// Polls the gossip of each node every second, and the metrics, projections and subscriptions every 15 s. Writes a
-    /// line when a response has changed.
+    /// line whenever a response changes.
     ///
-    /// The file contains the addresses, states, versions, IDs and metrics of the nodes, the names of projections,
-    /// subscription groups and their streams, and the reasons of faults, which may quote an event. It contains no
-    /// credentials.
+    /// The recording contains the addresses, states, versions, IDs and metrics of the nodes, the names of projections,
+    /// subscription groups and their streams, and fault reasons, which may quote an event. It contains no credentials.
     ///
     /// To replay a recording: {program} simulate --recording FILE
     ///
@@ -187,8 +186,9 @@ pub(crate) enum Command {
     ///
     /// For example: {program} health https://node1:2113 --user ops
     ///
-    /// Prints the running agent's report, or else measures for 11 s. With an address, it needs no configuration file. The
-    /// password comes from --password-file, the variable TIDEGATE_PASSWORD, or a prompt.
+    /// Prints the running agent's report if there is one. Otherwise, measures the cluster for 11 s. If you pass an
+    /// address, no configuration file is needed. The password comes from --password-file, the environment variable
+    /// TIDEGATE_PASSWORD, or a prompt.
     ///
     /// Exit codes: 0 healthy, or the node may stop; 1 a problem, too little data, or the node must keep running; 2 invalid arguments or configuration.
     Health(HealthArgs),
@@ -196,12 +196,12 @@ pub(crate) enum Command {
     ///
     /// For example: {program} status disk cluster=orders
     ///
-    /// Lists the most severe issues first. If there are more than 20, those of one kind and severity share a line. Needs
-    /// the running agent. To find out why an alert did not arrive, use {program} explain.
+    /// Lists the most severe issues first. If there are more than 20, issues with the same kind and severity are
+    /// grouped on one line. Requires a running agent. To find out why an alert did not arrive, use {program} explain.
     Status(StatusArgs),
     /// List, retry or delete dead letters: events that a service rejected
     ///
-    /// Works while {program} runs with the same file, and while it is stopped.
+    /// Works while {program} runs with the same configuration file, and while it is stopped.
     Dead(DeadArgs),
     /// Send past events to an integration again
     ///
@@ -213,25 +213,26 @@ pub(crate) enum Command {
     /// For example: {program} close pod-restarts --all
     ///
     /// Closes an issue only if it is stale or reports an absent series. If the problem is measured again, a new issue
-    /// opens. Needs the running agent.
+    /// opens. Requires a running agent.
     ///
-    /// For the name of an integration, without --all and --by: stop {program} first. The issues stay open for the other integrations.
+    /// To close an integration's alerts, stop {program} first. Then pass the integration name, without --all or --by.
+    /// The issues stay open for the other integrations.
     Close(CloseArgs),
-    /// Acknowledge an issue, which stops its reminders and its escalation
+    /// Acknowledge an issue, which stops reminders and escalation
     ///
     /// For example: {program} ack disk-usage --note "Adding a disk."
     ///
     /// The integrations show your name. The acknowledgement ends when the severity rises. For a group, it covers the
-    /// alerts that the group has now. Needs the running agent.
+    /// alerts that are currently in the group. Requires a running agent.
     Ack(AckArgs),
     /// Delay alerts, such as during maintenance
     ///
     /// For example: {program} mute disk-usage --node 10.0.0.3:2113 --for 2h --reason "The disk is being replaced."
     ///
-    /// Integrations receive no new issues and no updates of the issues that match all criteria. Alerts are still closed.
-    /// When the mute ends, the issues that are still open are sent.
+    /// If an issue matches all criteria, integrations are not notified when it opens or changes. Alerts that were
+    /// already sent still close. When the mute ends, the issues that are still open are sent.
     ///
-    /// Works while {program} runs with the same file, and while it is stopped.
+    /// Works while {program} runs with the same configuration file, and while it is stopped.
     Mute(MuteArgs),
     /// Show the history of an issue and its deliveries
     ///
@@ -242,24 +243,26 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// Show which integrations would receive an alert with these labels
     ///
-    /// For example: {program} route alertname=NodeDown team=db. Prints the route, the group and the times of each
+    /// For example: {program} route alertname=NodeDown team=db. Prints the route, group and timing for each
     /// integration, and the mute or inhibition that would delay the alert. Sends nothing.
     ///
-    /// For one of tidegate's own issues: {program} route origin=tidegate alertname=disk-usage severity=critical
+    /// For a built-in alert: {program} route origin=tidegate alertname=disk-usage severity=critical
     ///
-    /// Uses the configuration of the running agent. Without one, uses the file and the saved mutes.
+    /// Uses the configuration of the running agent. If no agent is running, uses the configuration file and the saved
+    /// mutes.
     Route(RouteArgs),
     /// Print what an alert means and how to fix its cause
     ///
     /// For example: {program} guide disk-usage. The status page has the same text at /guide.
     Guide {
-        /// The kind of issue [default: print general instructions and list the kinds]
+        /// The issue kind [default: print general instructions and list the kinds]
         kind: Option<String>,
     },
     /// Apply a changed configuration file to the running agent
     ///
     /// Prints the changes. If the file has errors, they are printed too, and the agent continues with its previous
-    /// configuration. SIGHUP does the same. With "{program} run --watch-config", the agent applies changes by itself.
+    /// configuration. SIGHUP does the same. With "{program} run --watch-config", the agent applies changes
+    /// automatically.
     ///
     /// Exit codes: 0 reloaded, 1 not reloaded, 2 invalid arguments or configuration.
     Reload(StateArgs),
@@ -267,9 +270,10 @@ pub(crate) enum Command {
     ///
     /// Only unreadable records are lost. Stop {program} first.
     Repair(RepairArgs),
-    /// Move the state between a folder and PostgreSQL, or back it up
+    /// Move the state between a directory and PostgreSQL, or back it up
     ///
-    /// Uses the database and the shard of the configuration file. No alert is repeated, and an interrupted command can be run again.
+    /// Uses the database and shard set in the configuration file. No alert is repeated, and an interrupted command can
+    /// be run again.
     State(TransferArgs),
     /// Print a JSON Schema of the configuration file, for editors
     ///
@@ -333,7 +337,7 @@ pub(crate) struct FileArgs {
 pub(crate) struct StateArgs {
     #[command(flatten)]
     pub(crate) file: FileArgs,
-    /// Use this state folder, without a configuration file
+    /// Use this state directory, without a configuration file
     #[arg(long, global = true, value_name = "FOLDER", conflicts_with = "config", value_parser = path())]
     pub(crate) state_dir: Option<PathBuf>,
 }

@@ -11,7 +11,7 @@ use super::StateArgs;
 pub(crate) struct AckArgs {
     #[command(flatten)]
     pub(crate) state: StateArgs,
-    /// Words and matchers as for `{program} status`, such as disk-usage or a node; or an ID or episode
+    /// An issue ID, an episode, or a filter as for `{program} status`, such as disk-usage or a node name
     #[arg(value_name = "ISSUE", required = true, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) issue: Vec<String>,
     /// A note for your colleagues
@@ -26,7 +26,7 @@ pub(crate) struct AckArgs {
     /// Apply to all open issues that match, if there are several
     #[arg(long)]
     pub(crate) all: bool,
-    /// Take the acknowledgement back
+    /// Remove the acknowledgement
     #[arg(long, conflicts_with_all = ["note", "duration"])]
     pub(crate) undo: bool,
 }

@@ -12,11 +12,11 @@ pub(crate) struct CheckArgs {
     /// The same as FILE
     #[arg(short, long, value_name = "FILE", conflicts_with = "file", value_parser = path())]
     config: Option<PathBuf>,
-    /// Also list the detectors that the file does not change, with their limits
+    /// Also list the detectors that use their default settings, with their thresholds
     #[arg(short, long)]
     pub(crate) verbose: bool,
-    /// Also check the credentials of each integration, the values that the monitored nodes report, and whether each rule
-    /// on metrics matches a series, without sending a message
+    /// Also check the credentials of each integration, the values that the monitored nodes report, and whether each
+    /// metric rule matches a series, without sending a message
     #[arg(long)]
     pub(crate) probe: bool,
 }

@@ -20,7 +20,7 @@ pub(crate) enum DeadCommand {
         #[arg(long, value_name = "NAME")]
         integration: Option<String>,
     },
-    /// Show a dead letter with its event and the response of the service
+    /// Show a dead letter with its event and the service's response
     Show {
         /// The ID, or its first characters
         id: String,

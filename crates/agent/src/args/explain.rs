@@ -8,7 +8,7 @@ use super::StateArgs;
 pub(crate) struct ExplainArgs {
     #[command(flatten)]
     pub(crate) state: StateArgs,
-    /// Words and matchers as for `{program} status`, such as disk-usage or a node; or an ID or episode
+    /// An issue ID, an episode, or a filter as for `{program} status`, such as disk-usage or a node name
     #[arg(value_name = "ISSUE", required_unless_present = "event")]
     pub(crate) issue: Vec<String>,
     /// Explain the event in this JSON file; - reads standard input

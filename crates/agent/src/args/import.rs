@@ -6,7 +6,7 @@ use super::{DEFAULT_FILE, path};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ImportArgs {
-    /// The configuration file of Alertmanager, such as alertmanager.yml
+    /// The Alertmanager configuration file, such as alertmanager.yml
     #[arg(value_name = "FILE", value_parser = path())]
     pub(crate) file: PathBuf,
     /// The file to write; it must not exist

@@ -21,7 +21,7 @@ pub(crate) struct InitArgs {
     /// The database user; its password is read from the file kurrentdb-password
     #[arg(long, value_name = "NAME", requires = "nodes")]
     pub(crate) user: Option<String>,
-    /// PEM file of the authority that signed the nodes' certificates
+    /// The CA certificate for verifying the nodes, as a PEM file
     #[arg(long, value_name = "FILE", requires = "nodes", value_parser = path())]
     pub(crate) ca_file: Option<PathBuf>,
     /// Number of voting nodes [default: read from the nodes, if the user is in $ops]

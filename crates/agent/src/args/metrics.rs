@@ -10,7 +10,7 @@ use super::FileArgs;
 pub(crate) struct MetricsArgs {
     #[command(flatten)]
     pub(crate) file: FileArgs,
-    /// A part of the metric's name, in any case; * stands for any text [default: all metrics]
+    /// Part of the metric name, case-insensitive; * matches any text [default: all metrics]
     pub(crate) pattern: Option<String>,
     /// Print each sample as a line of JSON, for "{program} test-rule"
     #[arg(long)]

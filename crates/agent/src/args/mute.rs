@@ -25,7 +25,7 @@ pub(crate) struct MuteArgs {
 #[command(group(ArgGroup::new("criteria").required(true).multiple(true)))]
 #[command(group(ArgGroup::new("times").required(true)))]
 pub(crate) struct NewMuteArgs {
-    /// A kind of issue, such as disk-usage; or open issues, as for `{program} ack` [default: all]
+    /// An issue kind, such as disk-usage, or open issues selected as for `{program} ack` [default: all]
     #[arg(value_name = "ISSUE", group = "criteria")]
     pub(crate) issue: Vec<String>,
     /// Mute all open issues that match, if there are several
@@ -34,10 +34,10 @@ pub(crate) struct NewMuteArgs {
     /// Only issues of this cluster
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) cluster: Option<String>,
-    /// Only issues that a restart of one node at a time causes; an outage still pages
+    /// Only issues caused by a rolling restart; an outage still pages
     #[arg(long, requires = "cluster", conflicts_with_all = ["issue", "all", "labels"])]
     pub(crate) rolling_restart: bool,
-    /// Only issues of this node, as the alerts name it
+    /// Only issues of this node, written as it appears in alerts
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) node: Option<String>,
     /// Only issues and alerts with these labels, such as 'alertname=Down,team=~"db|ops"'
@@ -46,7 +46,7 @@ pub(crate) struct NewMuteArgs {
     /// Only alerts of this integration [default: all]
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) integration: Option<String>,
-    /// How long, such as 30m, 1h30m or 1w
+    /// The mute duration, such as 30m, 1h30m or 1w
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration, group = "times")]
     pub(crate) duration: Option<Duration>,
     /// Until this time, such as 23:00 or "2027-01-04 23:00"; local time, unless it has a zone

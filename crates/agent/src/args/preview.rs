@@ -16,7 +16,7 @@ pub(crate) struct PreviewArgs {
     /// An annotation of the alert, such as summary="The node is down"; can be repeated
     #[arg(long = "annotation", value_name = "NAME=VALUE", requires = "labels", value_parser = parse_label)]
     pub(crate) annotations: Vec<(String, String)>,
-    /// Show the end of the issue or the group
+    /// Show the message for a resolved issue or group
     #[arg(long)]
     pub(crate) resolved: bool,
 }

@@ -12,7 +12,7 @@ pub(crate) struct RecordArgs {
     /// The file to write
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// The nodes, such as http://127.0.0.1:2113 [default: those of the configuration file]
+    /// The nodes, such as http://127.0.0.1:2113 [default: the nodes in the configuration file]
     #[arg(value_name = "NODE")]
     pub(crate) nodes: Vec<String>,
     /// The configuration file with the nodes, credentials and certificates
@@ -24,7 +24,7 @@ pub(crate) struct RecordArgs {
     /// Stop after this time, such as 10m [default: record until Ctrl-C]
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) duration: Option<Duration>,
-    /// Time between two requests for the gossip of a node, at least 100ms
+    /// Time between gossip requests to each node, at least 100ms
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = parse_duration)]
     pub(crate) interval: Duration,
     /// Replace IP addresses by 10.0.0.1, 10.0.0.2 and so on, and host names by node1, node2 and so on

@@ -24,7 +24,7 @@ pub(crate) struct RunArgs {
     /// Format of the messages on standard error; json: one object per line [default: TIDEGATE_LOG_FORMAT, or text]
     #[arg(long, value_name = "FORMAT", ignore_case = true)]
     pub(crate) log_format: Option<LogFormat>,
-    /// Store events and state in this folder, so that open issues survive a restart [default: in memory]
+    /// Store events and state in this directory, so that open issues survive a restart [default: in memory]
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["config", "file"], value_parser = path())]
     pub(crate) state_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -51,7 +51,7 @@ pub(crate) struct MonitorArgs {
     /// Monitor the filesystem mounted here, of any type; can be repeated [default: all local filesystems]
     #[arg(long = "volume", value_name = "PATH")]
     pub(crate) volumes: Vec<String>,
-    /// Measure the memory of the whole machine, not that of tidegate's control group; for a service with its own limit
+    /// Measure the memory of the whole machine instead of tidegate's cgroup; use this if the service has a memory limit
     #[arg(long)]
     pub(crate) machine_memory: bool,
     /// Time between measurements, at least 100ms [default: 10s, or less if a shorter --...-for needs it]
@@ -105,51 +105,51 @@ impl PrintArgs {
 #[derive(Debug, Default, PartialEq, clap::Args)]
 #[command(next_help_heading = "Alert rules")]
 pub(crate) struct RuleArgs {
-    /// Disk: open an issue if a volume is fuller than this share [default: 0.8]
+    /// Disk: open an issue if volume usage exceeds this fraction [default: 0.8]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) disk_limit: Option<f64>,
-    /// Disk: open only after this long above the limit [default: 2m]
+    /// Disk: open only after this long above the threshold [default: 2m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) disk_for: Option<Duration>,
-    /// Disk: open only after this many measurements in a row above the limit [default: 4]
+    /// Disk: open only after this many measurements in a row above the threshold [default: 4]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) disk_samples: Option<u32>,
-    /// Disk: critical from this share [default: 0.9, or --disk-limit if that is higher]
+    /// Disk: the threshold for critical severity [default: 0.9, or --disk-limit if that is higher]
     #[arg(long, value_name = "SHARE", value_parser = parse_share)]
     pub(crate) disk_critical: Option<f64>,
-    /// Disk: close the issue below this share [default: --disk-limit]
+    /// Disk: close the issue when usage falls below this fraction [default: --disk-limit]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) disk_close: Option<f64>,
-    /// Disk: close only after this long below the closing limit [default: 0s]
+    /// Disk: close only after this long below the closing threshold [default: 0s]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) disk_close_for: Option<Duration>,
 
-    /// Load: open an issue if the one-minute load per physical core is higher [default: 2.0]
+    /// Load: open an issue if the one-minute load per physical core exceeds this threshold [default: 2.0]
     #[arg(long, value_name = "LOAD", value_parser = parse_load)]
     pub(crate) core_load_limit: Option<f64>,
-    /// Load: open only after this long above the limit [default: 0]
+    /// Load: open only after this long above the threshold [default: 0]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) core_load_for: Option<Duration>,
     /// Load: close the issue below this load [default: --core-load-limit]
     #[arg(long, value_name = "LOAD", value_parser = parse_load)]
     pub(crate) core_load_close: Option<f64>,
-    /// Load: close only after this long below the closing limit [default: 5m]
+    /// Load: close only after this long below the closing threshold [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) core_load_close_for: Option<Duration>,
 
-    /// Memory: open an issue if more than this share is used [default: 0.9]
+    /// Memory: open an issue if usage exceeds this fraction [default: 0.9]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) memory_limit: Option<f64>,
-    /// Memory: open only after this long above the limit [default: 0]
+    /// Memory: open only after this long above the threshold [default: 0]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) memory_for: Option<Duration>,
-    /// Memory: critical from this share [default: 0.95, or --memory-limit if that is higher]
+    /// Memory: the threshold for critical severity [default: 0.95, or --memory-limit if that is higher]
     #[arg(long, value_name = "SHARE", value_parser = parse_share)]
     pub(crate) memory_critical: Option<f64>,
-    /// Memory: close the issue below this share [default: --memory-limit]
+    /// Memory: close the issue when usage falls below this fraction [default: --memory-limit]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) memory_close: Option<f64>,
-    /// Memory: close only after this long below the closing limit [default: 5m]
+    /// Memory: close only after this long below the closing threshold [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) memory_close_for: Option<Duration>,
 

@@ -9,10 +9,10 @@ use crate::commands::simulate::Simulation;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SimulateArgs {
-    /// What to play: the overview, or a single kind of issue
+    /// The scenario to play: the overview, or a single issue kind
     #[arg(value_name = "SCENARIO", default_value = "overview", value_parser = scenario())]
     pub(crate) scenario: Simulation,
-    /// Replay this file of "{program} record" instead
+    /// Replay a recording from "{program} record" instead of a scenario
     #[arg(long, value_name = "FILE", conflicts_with = "scenario")]
     pub(crate) recording: Option<PathBuf>,
     /// Use the integrations and detectors of this configuration file [default: print issues on the terminal]

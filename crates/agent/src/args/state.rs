@@ -14,23 +14,24 @@ pub(crate) struct TransferArgs {
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum TransferCommand {
-    /// Move a state folder into the shard of the configuration file
+    /// Move a state directory into the configured shard
     ///
-    /// Stop the agents first. The shard must be new, or exported before. A single agent refuses the folder afterwards.
+    /// Stop the agents first. The shard must be new, or one that was exported earlier. After the import, a standalone
+    /// agent refuses to use the directory.
     Import {
-        /// The state folder [default: state_dir of the file]
+        /// The state directory [default: state_dir in the configuration file]
         #[arg(value_parser = path())]
         folder: Option<PathBuf>,
     },
-    /// Move the shard of the configuration file into a state folder, or back it up
+    /// Move the configured shard into a state directory, or back it up
     ///
-    /// Stop the agents first, except for a backup. The folder must be new, or imported before. Agents refuse the shard
-    /// afterwards.
+    /// Stop the agents first, except for a backup. The directory must be new, or one that was imported earlier. After
+    /// the move, agents refuse to use the shard.
     Export {
-        /// The state folder [default: state_dir of the file]
+        /// The state directory [default: state_dir in the configuration file]
         #[arg(value_parser = path())]
         folder: Option<PathBuf>,
-        /// Only copy the state into a new folder, while the agents keep running
+        /// Only copy the state into a new directory, while the agents keep running
         #[arg(long, requires = "folder")]
         backup: bool,
     },

@@ -13,7 +13,8 @@ pub(crate) struct TestRuleArgs {
     /// The saved samples or the log; - for standard input
     #[arg(value_name = "FILE", value_parser = path())]
     pub(crate) data: PathBuf,
-    /// Read a log or Prometheus text with the cluster, node and format of this source [default: the first that fits]
+    /// Read a log or Prometheus text with the cluster, node and format of this source [default: the first matching
+    /// source]
     #[arg(long, value_name = "NAME")]
     pub(crate) source: Option<String>,
 }

@@ -41,7 +41,7 @@ pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
     }
     let mut choices = choices(kind, resource);
     if choices.is_empty() {
-        let reason = "the address names no issues; use the link next to an issue, a node or a cluster";
+        let reason = "the URL selects no issues; use the link next to an issue, a node or a cluster";
         return Err(Refusal::new(StatusCode::BAD_REQUEST, reason));
     }
     if let Some(restart) = choices.first().and_then(rolling_restart) {

@@ -217,7 +217,7 @@ pub(super) fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal
         }
     }
     if episodes.is_empty() {
-        return Err(invalid("`episodes` is empty; use a link in the list of issues"));
+        return Err(invalid("`episodes` is empty; use a link in the issue list"));
     }
     Ok(episodes)
 }

@@ -76,7 +76,7 @@ async fn current_values_have_the_limit_of_their_detector() {
     let site = Site::start().await;
     site.open_issue("a").await;
     let page = site.get("/clusters/orders").await.body;
-    assert!(page.contains("<b>92 %</b> <small>above limit 90 %</small>"), "{page}");
+    assert!(page.contains("<b>92 %</b> <small>above threshold 90 %</small>"), "{page}");
     assert_eq!(site.get("/clusters/billing").await.code, 404);
 }
 

@@ -111,7 +111,7 @@ async fn a_member_shows_the_deliveries_of_its_group_also_after_its_end() {
     let group = issues.iter().find(|issue| issue.key.origin() == Origin::Group).expect("a group").episode;
     site.wait_for(&format!("/api/v1/issues/{group}"), |group| group["attempts"][0].is_object()).await;
     site.wait_for("/api/v1/issues", |issues| issues.to_string().contains(&group.to_string())).await;
-    let expected = ["<h2>Deliveries of its group", &format!("/issues/{group}"), "<b>chat</b>: alert delivered"];
+    let expected = ["<h2>Group deliveries to", &format!("/issues/{group}"), "<b>chat</b>: alert delivered"];
     assert_order(&site.get(&path).await.body, &expected);
     site.handle.clear(IssueKey::new("backup-late", node("a")), "Done.").await.expect("saved");
     assert_order(&site.get(&path).await.body, &expected);
