@@ -14,7 +14,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use smallvec::SmallVec;
 
-/// `docs/benchmarks.md` compares the levels.
+/// `tests/benchmark/README.md` compares the levels.
 const LEVEL: Compression = Compression::fast();
 
 /// The bytes of a body without its datums and the text of its namespace, at most.
