@@ -2,8 +2,11 @@
 //!
 //! A file with a section of each type is built, while a [`Recorder`] notes the type that each value is deserialized into.
 
+mod descriptions;
+
 use serde_json::{Map, Value, json};
 
+use self::descriptions::Descriptions;
 use crate::build::{build, kinds_schema};
 use crate::document::Document;
 use crate::keys::OVERRIDE;
@@ -13,8 +16,8 @@ use crate::tree::{self, Node};
 use crate::{Registry, syntax};
 
 impl Registry {
-    /// Returns the JSON Schema of a configuration file with the registered types. Editors use it to complete and check
-    /// keys.
+    /// Returns the JSON Schema of a configuration file with the registered types. Editors use it to complete, check and
+    /// describe keys.
     pub fn schema(&self) -> Value {
         let top = "state_dir = 1\njournal_size = 1\nbulk_size = 1\nguide_url = 1\nacknowledgement_timeout = 1\n\
              [status]\n[intake]\n[heartbeat]\n[shared_state]\n[[mute]]\n[[inhibit]]\n[[check]]\n[[rule]]\nmetric = 1\n[[rule]]\nlog = 1\n"
@@ -34,31 +37,40 @@ impl Registry {
     }
 
     fn assemble(&self, root: &tree::Table, recorder: &Recorder) -> Value {
+        let descriptions = Descriptions::load();
+        let described = |node: &Node, groups: &[&str]| descriptions.add(table(recorder.keys(node), &[]), groups);
         let mut keys = Map::new();
         for (key, node) in &root.entries {
             let schema = match (&node.value, key.name.as_str()) {
-                (tree::Value::List(nodes), "source") => list(self.types(nodes, "type", recorder)),
-                (tree::Value::List(nodes), "integration") => list(self.types(nodes, "sink", recorder)),
-                (tree::Value::List(nodes), _) => {
-                    list(nodes.iter().map(|node| table(recorder.keys(node), &[])).collect())
-                }
+                (tree::Value::List(nodes), "source") => list(self.types(nodes, "type", recorder, &descriptions)),
+                (tree::Value::List(nodes), "integration") => list(self.types(nodes, "sink", recorder, &descriptions)),
+                (tree::Value::List(nodes), "rule") => list(
+                    nodes
+                        .iter()
+                        .zip(["rule.metric", "rule.log"])
+                        .map(|(node, group)| described(node, &[group, "rule"]))
+                        .collect(),
+                ),
+                (tree::Value::List(nodes), group) => list(nodes.iter().map(|node| described(node, &[group])).collect()),
                 (tree::Value::Table(detectors), "detector") => {
-                    let schema = |(kind, node): &(tree::Key, Node)| (kind.name.clone(), detector(recorder.keys(node)));
+                    let schema = |(kind, node): &(tree::Key, Node)| {
+                        (kind.name.clone(), detector(&kind.name, recorder.keys(node), &descriptions))
+                    };
                     table(detectors.entries.iter().map(schema).collect(), &[])
                 }
-                (tree::Value::Table(_), _) => table(recorder.keys(node), &[]),
+                (tree::Value::Table(_), group) => described(node, &[group]),
                 _ => recorder.keys(node).remove(&key.name).unwrap_or(json!(true)),
             };
             keys.insert(key.name.clone(), schema);
         }
-        let mut schema = table(keys, &[]);
+        let mut schema = descriptions.add(table(keys, &[]), &["file"]);
         schema["$schema"] = json!("http://json-schema.org/draft-07/schema#");
         schema["title"] = json!("Configuration of tidegate");
         schema
     }
 
     /// Returns the schema of each type of source or sink, which is the value of `key`.
-    fn types(&self, nodes: &[Node], key: &str, recorder: &Recorder) -> Vec<Value> {
+    fn types(&self, nodes: &[Node], key: &str, recorder: &Recorder, descriptions: &Descriptions) -> Vec<Value> {
         let schema = |node: &Node| {
             let tree::Value::Table(entries) = &node.value else { return json!(true) };
             let Some(tree::Value::Text(kind)) = entries.get(key).map(|node| &node.value) else { return json!(true) };
@@ -73,20 +85,23 @@ impl Registry {
                         route["items"]["properties"][field.key] = schema;
                     }
                 }
-                return table(keys, &["name", "sink"]);
+                return descriptions
+                    .add(table(keys, &["name", "sink"]), &[&format!("sink.{kind}"), "integration", "route"]);
             }
-            table(keys, &["type"])
+            descriptions.add(table(keys, &["type"]), &[&format!("source.{kind}"), "source"])
         };
         nodes.iter().map(schema).collect()
     }
 }
 
-fn detector(mut keys: Map<String, Value>) -> Value {
+fn detector(kind: &str, mut keys: Map<String, Value>, descriptions: &Descriptions) -> Value {
     let mut of_override = keys.clone();
     of_override.insert("match".to_owned(), json!({ "type": "string" }));
     of_override.insert("except".to_owned(), list(vec![json!({ "type": "string" })]));
     keys.entry(OVERRIDE).or_insert_with(|| list(vec![table(of_override, &["match"])]));
-    table(keys, &[])
+    let mut schema = descriptions.add(table(keys, &[]), &[&format!("detector.{kind}"), "detector"]);
+    schema["description"] = json!(format!("The settings of the `{kind}` detector."));
+    schema
 }
 
 fn table(keys: Map<String, Value>, required: &[&str]) -> Value {

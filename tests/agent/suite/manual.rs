@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tidegate_harness::manual::{check_generated, pages, table};
 use tidegate_testkit::kurrentdb::Cluster;
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::server::Server;
@@ -17,8 +18,7 @@ use crate::common::{Ended, Process, assert_contains, run, tidegate, wait_until};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const START: &str = include_str!("../../../docs/start.md");
-const COMMANDS: &str = include_str!("../../../docs/reference/commands.md");
-const CONFIGURATION: &str = include_str!("../../../docs/reference/configuration.md");
+const OPENAPI: &str = include_str!("../../../crates/status/assets/openapi.json");
 const PASSWORD: &str = "s3cret";
 
 /// Returns the code blocks of a page that have this language.
@@ -123,33 +123,41 @@ fn subcommands(help: &str) -> Vec<&str> {
     lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
 
-fn flags(help: &str) -> impl Iterator<Item = &str> {
-    // The description of a flag is indented further.
-    let lines = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
-    lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--")))
+/// Returns the sections with the help of a command and its subcommands.
+fn help_sections(command: &[&str]) -> String {
+    let help = Ended::of(tidegate(command).arg("--help").env("COLUMNS", "100")).stdout;
+    let text = help.lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
+    let nested: String =
+        subcommands(&help).into_iter().map(|name| help_sections(&[command, &[name]].concat())).collect();
+    format!("## tidegate {}\n\n```text\n{text}\n```\n\n{nested}", command.join(" "))
 }
 
 #[test]
-fn reference_has_each_command_once_with_its_flags() {
+fn commands_in_the_manual_are_current() {
     let help = run(&["--help"]).stdout;
-    assert!(subcommands(&help).len() > 20, "{help}");
-    for name in subcommands(&help) {
-        let is_row =
-            |line: &&str| line.split(['`', ' ']).filter(|word| !word.is_empty()).take(3).eq(["|", "tidegate", name]);
-        let rows: Vec<&str> = COMMANDS.lines().filter(is_row).collect();
-        let [row] = rows.as_slice() else { panic!("`{name}` has {} rows", rows.len()) };
-        let text = if name == "run" { format!("{row}{CONFIGURATION}") } else { (*row).to_owned() };
+    let names = subcommands(&help);
+    assert!(names.len() > 20, "{help}");
+    let row = |name: &&str| {
+        let purpose = run(&[name, "-h"]).stdout.lines().next().expect("a description").to_owned();
+        [format!("[`tidegate {name}`](reference/flags.md#tidegate-{name})"), purpose]
+    };
+    check_generated("commands", &table(["Command", "Purpose"], names.iter().map(row)));
+    check_generated("flags", &names.iter().map(|name| help_sections(&[name])).collect::<String>());
+}
 
-        let own_help = run(&[name, "-h"]).stdout;
-        let mut helps = own_help.clone();
-        for subcommand in subcommands(&own_help) {
-            assert_contains(row, &[&format!("`{subcommand}")]);
-            helps += &run(&[name, subcommand, "-h"]).stdout;
-        }
-        for flag in flags(&helps).filter(|flag| !["--help", "--config", "--state-dir"].contains(flag)) {
-            assert!(text.contains(&format!("`{flag}")), "`{name} {flag}` is not documented");
+#[test]
+fn requests_in_the_manual_are_current() {
+    let description: Value = serde_json::from_str(OPENAPI).expect("JSON");
+    let mut paths: Vec<_> = description["paths"].as_object().expect("paths").iter().collect();
+    paths.sort_by_key(|(path, _)| *path);
+    let mut rows = Vec::new();
+    for (path, operations) in paths {
+        for method in ["get", "post", "put", "patch", "delete"] {
+            let summary = operations[method]["summary"].as_str();
+            rows.extend(summary.map(|summary| [format!("`{} {path}`", method.to_uppercase()), summary.to_owned()]));
         }
     }
+    check_generated("requests", &table(["Request", "Purpose"], rows));
 }
 
 #[test]
@@ -170,12 +178,6 @@ fn samples_name_the_node_of_a_database_log() {
             assert!(!is_database_log || table.contains("\nnode = "), "{}: {table}", page.display());
         }
     }
-}
-
-fn pages(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).expect("readable").map(|entry| entry.expect("readable").path());
-    let paths = paths.flat_map(|path| if path.is_dir() { pages(&path) } else { vec![path] });
-    paths.filter(|path| path.extension().is_some_and(|extension| extension == "md")).collect()
 }
 
 /// Returns the text of a page without its code blocks.
@@ -220,10 +222,9 @@ fn each_link_has_a_target() {
 #[test]
 fn index_lists_each_page() {
     let docs = Path::new(ROOT).join("docs");
-    let index = docs.join("README.md");
+    let index = docs.join("SUMMARY.md");
     let listed: Vec<PathBuf> = links(&prose(&index)).map(|link| docs.join(link)).collect();
-    // The decisions have an index of their own.
-    for page in pages(&docs).iter().filter(|page| **page != index && !page.starts_with(docs.join("decisions"))) {
+    for page in pages(&docs).iter().filter(|page| **page != index) {
         assert!(listed.contains(page), "{} is not in the index", page.display());
     }
 }

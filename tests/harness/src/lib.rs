@@ -5,6 +5,7 @@
 pub mod chat;
 pub mod delivery;
 pub mod golden;
+pub mod manual;
 pub mod pager;
 #[cfg(unix)]
 pub mod postgres;

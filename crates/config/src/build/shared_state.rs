@@ -95,7 +95,9 @@ impl Builder<'_> {
 
     /// Rejects a source of this type if it cannot run in a shard. Returns whether it was rejected.
     pub(super) fn rejects_in_shard(&self, source: &Section<'_>, kind: &str) -> bool {
-        let is_rejected = self.root.get(KEY).is_some() && LOCAL_SOURCES.contains(&kind);
+        // The file for the JSON Schema has all sections, and needs the keys of these sources too.
+        let is_rejected =
+            self.report.recorder.is_none() && self.root.get(KEY).is_some() && LOCAL_SOURCES.contains(&kind);
         if is_rejected {
             let message = format!("`{kind}` reads this machine, but with `[shared_state]` any agent can be active");
             let help = "run this source in an agent on the node, which forwards to the shard: see docs/node-agents.md";

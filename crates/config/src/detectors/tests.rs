@@ -5,6 +5,7 @@ use tidegate_event::{
     ClusterViews, EpisodeId, IssueEvent, IssueKey, Member, MemberRole, Name, NodeView, Resource, Sample, Severity,
     Signal, View,
 };
+use tidegate_harness::manual::{check_generated, table};
 use tidegate_sink_console::{Output, Screen};
 
 use crate::{Config, Plan, Registry};
@@ -229,23 +230,15 @@ fn only_a_source_with_targets_activates_their_detectors() {
 /// With `TIDEGATE_GOLDEN` set, it writes the table.
 #[test]
 fn manual_has_the_needs_and_the_default_rule_of_each_detector() {
-    const HEAD: &str = "| detector | needs | default |\n|---|---|---|\n";
     let optional = Kind::ALL.iter().filter(|kind| kind.is_only_with_source);
     let plan = plan(&optional.map(|kind| format!("[detector.{}]\n", kind.name)).collect::<Vec<_>>().concat());
     let row = |name: &str| {
         let kind = Kind::named(name).expect("a row in the catalogue");
         let mut needs: Vec<String> = kind.needs.iter().map(ToString::to_string).collect();
         needs.extend(kind.fallback.map(|need| format!("or else {need}")));
-        format!("| `{name}` | {} | {} |", needs.join(", "), plan.detector_rule(name))
+        [format!("[`{name}`](issues.md#{name})"), needs.join(", "), plan.detector_rule(name).to_owned()]
     };
-    let table = plan.detectors().map(row).collect::<Vec<_>>().join("\n");
-    let path = "../../docs/reference/detectors.md";
-    let page = std::fs::read_to_string(path).expect("the page");
-    let (saved, _) = page.split_once(HEAD).and_then(|(_, rest)| rest.split_once("\n\n")).expect("the table");
-    if std::env::var_os("TIDEGATE_GOLDEN").is_some() {
-        return std::fs::write(path, page.replace(saved, &table)).expect("the page is written");
-    }
-    assert_eq!(saved, table, "run this test with TIDEGATE_GOLDEN=1");
+    check_generated("detectors", &table(["Detector", "Needs", "Default rule"], plan.detectors().map(row)));
 }
 
 #[test]

@@ -13,6 +13,8 @@ use tidegate_event::{
 };
 use tidegate_sink::{Delivery, DeliveryId, FieldValues, Outcome, Probe, Profile, Registration, Sink, SinkError};
 
+use crate::schema::form;
+
 #[derive(Clone)]
 struct Recorder {
     profile: Profile,
@@ -175,7 +177,7 @@ fn the_schema_has_the_fields_in_routes() {
     let schema = Registry::standard().schema();
     let sinks = schema["properties"]["integration"]["items"]["anyOf"].as_array().unwrap();
     let opsgenie = &sinks.iter().find(|sink| sink["properties"]["responders"].is_object()).unwrap()["properties"];
-    assert_eq!(opsgenie["route"]["items"]["properties"]["responders"], opsgenie["responders"]);
+    assert_eq!(form(&opsgenie["route"]["items"]["properties"]["responders"]), form(&opsgenie["responders"]));
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Every TOML block in the README and in `docs` is a valid configuration.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use tidegate_config::Config;
+use tidegate_harness::manual::pages;
 
 use crate::pager::registry;
 
@@ -21,13 +22,6 @@ const SECRETS: [(&str, &str); 11] = [
     ("pin", "1234"),
     ("service_account_key", r#"{\"client_email\":\"\",\"private_key\":\"\",\"token_uri\":\"\"}"#),
 ];
-
-fn pages(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).expect("readable").map(|entry| entry.expect("readable").path());
-    let (folders, files): (Vec<_>, Vec<_>) = entries.partition(|path| path.is_dir());
-    let is_page = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "md");
-    files.into_iter().filter(is_page).chain(folders.iter().flat_map(|folder| pages(folder))).collect()
-}
 
 /// Returns the TOML blocks of a page. Blocks that belong into a `Cargo.toml` are left out.
 fn blocks(page: &str) -> impl Iterator<Item = &str> {

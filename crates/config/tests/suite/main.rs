@@ -1,7 +1,6 @@
 //! Configurations as an operator writes them, and the errors reported for invalid ones.
 
 mod damage;
-mod documented;
 mod errors;
 mod fields;
 mod guides;
