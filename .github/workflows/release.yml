@@ -21,6 +21,7 @@ jobs:
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu
       - run: sudo apt-get update && sudo apt-get install -y buildah debian-archive-keyring mmdebstrap umoci
+      - run: cargo install --locked mdbook@0.5.2
       - run: tests/compat/api
       - run: examples/agent/packaging/release dist
       - run: sudo examples/agent/packaging/verify dist

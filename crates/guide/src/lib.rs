@@ -36,11 +36,20 @@ pub fn section(kind: &str) -> Option<String> {
 ///
 /// Links to other pages of the manual are replaced by the names of their files.
 pub fn html() -> String {
+    render(markdown::parse)
+}
+
+/// Like [`html`], but links to the other pages of the manual below the URL `site`, such as `/docs`.
+pub fn html_with_manual(site: &str) -> String {
+    render(|source| markdown::parse_with_site(source, site.trim_end_matches('/')))
+}
+
+fn render<I: Iterator<Item = pulldown_cmark::Event<'static>>>(parse: impl Fn(&'static str) -> I) -> String {
     let mut html = String::new();
-    pulldown_cmark::html::push_html(&mut html, markdown::parse(introduction_source()));
+    pulldown_cmark::html::push_html(&mut html, parse(introduction_source()));
     for (kind, source) in sections() {
         html.extend(["<h2 id=\"", kind, "\">", kind, "</h2>\n"]);
-        pulldown_cmark::html::push_html(&mut html, markdown::parse(source));
+        pulldown_cmark::html::push_html(&mut html, parse(source));
     }
     html
 }

@@ -128,6 +128,7 @@ mod error;
 mod health;
 mod intake;
 mod integration_store;
+mod manual;
 mod metrics;
 mod monitor;
 mod notifications;

@@ -21,6 +21,7 @@ use tokio::time::{Instant, timeout};
 use crate::access::logins::Logins;
 use crate::access::visitor::Visitor;
 use crate::access::{self, Role};
+use crate::manual::Manual;
 use crate::proxy::ExternalUrl;
 use crate::response::Refusal;
 use crate::status_page::Reload;
@@ -40,6 +41,7 @@ pub(crate) struct Monitor {
     pub(crate) peers: Option<Peers>,
     pub(crate) issue_kinds: Vec<String>,
     pub(crate) reload: Option<Reload>,
+    pub(crate) manual: Option<Manual>,
     pub(crate) logins: Logins,
     pub(crate) external_url: ExternalUrl,
     clock: Arc<dyn Clock>,
@@ -99,6 +101,7 @@ impl Monitor {
             logins: Logins::new(&page),
             issue_kinds: page.issue_kinds,
             reload: page.reload,
+            manual: page.manual.map(Manual::new),
             external_url: page.external_url,
             clock: page.clock,
             snapshot: Mutex::default(),

@@ -26,6 +26,7 @@ mod acknowledgements;
 mod chart;
 mod clusters;
 mod coverage;
+mod docs;
 mod history;
 mod issue;
 pub(crate) mod layout;
@@ -77,6 +78,7 @@ struct AgentsPage {
 #[template(path = "guide.html")]
 struct GuidePage {
     layout: Layout,
+    text: String,
 }
 
 #[derive(Template)]
@@ -122,8 +124,11 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/mutes/{id}/end", post(maintenance::end).get(async || see("/mutes")))
         .route("/mutes/{id}/extend", post(maintenance::extend).get(async || see("/mutes")))
         .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
-        // The guide is the same in every installation and holds no data, so readers of an alert need no login.
+        // The guide and the manual hold no data of the installation, so readers of an alert need no login.
         .route("/guide", get(guide))
+        .route("/docs", get(async || see("/docs/")))
+        .route("/docs/", get(docs::show))
+        .route("/docs/{*path}", get(docs::show))
         .route("/login", post(login::log_in).get(async || see("/")))
         .route("/logout", post(login::log_out))
         .route("/style.css", get(async move || asset("text/css; charset=utf-8", style)))
@@ -156,7 +161,7 @@ async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response
 
 async fn protect(mut response: Response) -> Response {
     let headers = response.headers_mut();
-    headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    headers.entry(CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(POLICY));
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
@@ -219,5 +224,10 @@ async fn agents(State(monitor): Shared) -> Response {
 }
 
 async fn guide(State(monitor): Shared) -> Response {
-    html(&GuidePage { layout: Layout::new(&monitor, "Guide") })
+    let text = if monitor.manual.is_some() {
+        tidegate_guide::html_with_manual(&visit::link("/docs"))
+    } else {
+        tidegate_guide::html()
+    };
+    html(&GuidePage { layout: Layout::new(&monitor, "Guide"), text })
 }

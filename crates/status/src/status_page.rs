@@ -1,4 +1,5 @@
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::http::HeaderName;
@@ -23,6 +24,7 @@ pub struct StatusPage {
     pub(crate) integrations: Option<Arc<dyn IntegrationStore>>,
     pub(crate) issue_kinds: Vec<String>,
     pub(crate) reload: Option<Reload>,
+    pub(crate) manual: Option<PathBuf>,
 }
 
 impl StatusPage {
@@ -38,6 +40,7 @@ impl StatusPage {
             integrations: None,
             issue_kinds: Vec::new(),
             reload: None,
+            manual: None,
         }
     }
 
@@ -83,6 +86,14 @@ impl StatusPage {
     /// ignored.
     pub fn with_external_url(mut self, url: &str) -> Self {
         self.external_url = ExternalUrl::parse(url);
+        self
+    }
+
+    /// Serves the manual's site from `directory` at `/docs`, and links the guide to it. Default: not served.
+    ///
+    /// All files in the directory are public. The first request reads them into memory.
+    pub fn with_manual(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.manual = Some(directory.into());
         self
     }
 

@@ -373,7 +373,15 @@ fn status_page(plan: &Plan) -> StatusPage {
     let page = plan.status_read_token().cloned().into_iter().fold(page, StatusPage::with_read_token);
     let page = plan.status_users().iter().fold(page, |page, (name, token)| page.with_user(name, token.clone()));
     let page = plan.status_user_header().into_iter().fold(page, StatusPage::with_user_header);
+    let page = installed_manual().into_iter().fold(page, StatusPage::with_manual);
     plan.external_url().into_iter().fold(page, StatusPage::with_external_url)
+}
+
+/// Finds the manual next to the binary, as in the archive, or next to its directory, as in `/usr`.
+fn installed_manual() -> Option<std::path::PathBuf> {
+    let binary = std::env::current_exe().ok()?;
+    let mut candidates = binary.ancestors().skip(1).take(2).map(|prefix| prefix.join("share/doc/tidegate/html"));
+    candidates.find(|directory| directory.join("index.html").is_file())
 }
 
 /// Returns the location of the guide for a configuration without a URL.

@@ -21,12 +21,12 @@ pub(super) struct Layout {
     /// The authenticated name of the visitor. Without it, forms have a field for the name.
     pub(super) user: Option<String>,
     /// The pages that are not in the menu.
-    hidden: [Option<&'static str>; 2],
+    hidden: [Option<&'static str>; 3],
     now: DateTime<Utc>,
 }
 
 impl Layout {
-    const PAGES: [(&'static str, &'static str); 8] = [
+    const PAGES: [(&'static str, &'static str); 9] = [
         ("Issues", "/"),
         ("Clusters", "/clusters"),
         ("Mutes", "/mutes"),
@@ -35,6 +35,7 @@ impl Layout {
         ("Notifications", "/notifications"),
         ("Agents", "/agents"),
         ("Guide", "/guide"),
+        ("Manual", "/docs/"),
     ];
 
     pub(super) fn new(monitor: &Monitor, title: &'static str) -> Self {
@@ -48,6 +49,7 @@ impl Layout {
             hidden: [
                 monitor.handle.rule_names().is_empty().then_some("Rules"),
                 monitor.peers.is_none().then_some("Agents"),
+                monitor.manual.is_none().then_some("Manual"),
             ],
             now: monitor.now(),
         }

@@ -49,8 +49,7 @@ impl Dialogue<'_> {
             self.ask_secret("Password", PASSWORD_FILE)?;
         }
         if !self.settings.nodes.iter().all(|node| node.starts_with("http://")) {
-            let question =
-                "PEM file of the authority that signed the nodes' certificates (empty: those of this machine)";
+            let question = "CA certificate file for the nodes (leave empty to use the system's CAs)";
             self.ask(question, |settings, answer| {
                 // The configuration file may be in another folder.
                 let path = std::path::absolute(expand_home(answer)?).map_err(|error| error.to_string())?;

@@ -131,3 +131,29 @@ async fn links_and_redirects_work_below_nest() {
         assert!(login.head.contains(&format!("location: {home}\r\n")), "{login:?}");
     }
 }
+
+#[tokio::test]
+async fn installed_manual_needs_no_login_and_the_guide_links_to_it() {
+    let directory = tempfile::tempdir().expect("created");
+    std::fs::create_dir_all(directory.path().join("html/sinks")).expect("created");
+    for file in ["private.html", "html/index.html", "html/sinks/slack.html"] {
+        std::fs::write(directory.path().join(file), file).expect("written");
+    }
+    let site =
+        Site::with(page().with_external_url("https://a.example/tg").with_manual(directory.path().join("html"))).await;
+    assert!(send(&site, "GET /tg/docs", "", "").await.head.contains("location: /tg/docs/\r\n"));
+    for (path, file) in [("/docs/", "html/index.html"), ("/tg/docs/sinks/slack.html?search=x", "html/sinks/slack.html")]
+    {
+        let response = send(&site, &format!("GET {path}"), "", "").await;
+        assert!(response.body == file && response.head.contains("content-type: text/html"), "{response:?}");
+    }
+    for path in ["../private.html", "%2e%2e%2fprivate.html", "sinks", "other.html"] {
+        assert_eq!(send(&site, &format!("GET /docs/{path}"), "", "").await.code, 404, "{path}");
+    }
+    let guide = send(&site, "GET /guide", "", "").await.body;
+    assert!(guide.contains("href=\"/tg/docs/reference/detectors.html") && !guide.contains("(see docs/"), "{guide}");
+
+    let without = Site::with(page()).await;
+    assert!(send(&without, "GET /docs/", "", "").await.body.contains("manual is not installed"));
+    assert!(!send(&without, "GET /guide", "", "").await.body.contains("href=\"/docs"));
+}
