@@ -116,7 +116,9 @@ fn path_settings(name: &str, schema: &Value) -> Vec<(String, BTreeSet<String>)> 
     let mut found = Vec::new();
     let mut keys = BTreeSet::new();
     for (key, inner) in schema["properties"].as_object().into_iter().flatten() {
-        keys.extend((inner["description"] == "a path in quotes").then(|| key.clone()));
+        keys.extend(
+            inner["description"].as_str().is_some_and(|text| text.contains("a path in quotes")).then(|| key.clone()),
+        );
         found.extend(path_settings(key, inner));
     }
     for inner in schema["anyOf"].as_array().into_iter().flatten().chain(schema.get("items")) {
