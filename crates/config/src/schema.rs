@@ -6,7 +6,7 @@ mod descriptions;
 
 use serde_json::{Map, Value, json};
 
-use self::descriptions::Descriptions;
+use self::descriptions::{Descriptions, TOP_LEVEL};
 use crate::build::{build, kinds_schema};
 use crate::document::Document;
 use crate::keys::OVERRIDE;
@@ -63,7 +63,7 @@ impl Registry {
             };
             keys.insert(key.name.clone(), schema);
         }
-        let mut schema = descriptions.add(table(keys, &[]), &["file"]);
+        let mut schema = descriptions.add(table(keys, &[]), &[TOP_LEVEL]);
         schema["$schema"] = json!("http://json-schema.org/draft-07/schema#");
         schema["title"] = json!("Configuration of tidegate");
         schema

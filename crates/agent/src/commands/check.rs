@@ -40,7 +40,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     }
     summary::state(&mut text, plan.storage().dir(), plan.shared_state());
     if !args.verbose {
-        text.push_str("Use --verbose to list the limits of all detectors.\n");
+        text.push_str("Use --verbose to list all detector thresholds.\n");
     }
     // At the end, where people look.
     let mut warnings = summary::warnings(plan) + &import_warnings(args.file()) + &left_open(&configuration).await;

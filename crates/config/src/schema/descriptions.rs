@@ -21,6 +21,9 @@ const FILES: &str = concat!(
     include_str!("../../keys/sources.toml"),
 );
 
+/// The group of the top-level keys. Each table below them has its own groups.
+pub(super) const TOP_LEVEL: &str = "file";
+
 pub(super) struct Descriptions(Table);
 
 impl Descriptions {
@@ -46,6 +49,7 @@ impl Descriptions {
                 groups.iter().filter_map(|group| self.group(group)?.get(&path)).map(to_json).collect();
             describe(property, &entries, inherits);
             match key.as_str() {
+                _ if groups == [TOP_LEVEL] => {}
                 "route" | OVERRIDE => self.add_below(property, &[&[key.as_str()], groups].concat(), "", true),
                 "consumer" => self.add_below(property, &["consumer"], "", false),
                 _ => self.add_below(property, groups, &format!("{path}."), inherits),

@@ -34,6 +34,7 @@ fn the_schema_has_defaults_except_where_a_key_is_inherited() {
     let disk = &schema["properties"]["detector"]["properties"]["disk-usage"]["properties"];
     assert_eq!(disk["open"]["properties"]["above"]["default"], 0.8);
     assert_eq!(disk["override"]["items"]["properties"]["open"]["properties"]["above"].get("default"), None);
+    assert!(!schema.to_string().contains("..\""), "a key is described twice");
     assert!(!schema.to_string().contains(".md"), "editors cannot follow links");
 }
 

@@ -18,7 +18,7 @@ pub(super) async fn show(State(monitor): Shared, path: Option<Path<String>>) -> 
     let Some(manual) = &monitor.manual else {
         return refuse(
             StatusCode::NOT_FOUND,
-            "the manual is not installed; the release archive, package and image contain it",
+            "the manual is not installed; copy `share` from the release archive next to the binary, and reload",
         );
     };
     let path = path.as_ref().map_or("index.html", |path| path.as_str());

@@ -23,7 +23,7 @@ const SIZE_TIMEOUT: Duration = Duration::from_secs(7);
 
 const STATE_DIR: &str = "# state_dir = \"/var/lib/tidegate\"     # the default for a file in /etc/tidegate; otherwise next to this file\n\n";
 
-const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
+const DETECTORS: &str = "# [detector.disk-usage]               # other thresholds; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
 
 const CRITICAL_ROUTE: &str = r#"
