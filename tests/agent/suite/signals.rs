@@ -33,10 +33,14 @@ fn the_end_of_its_terminal_stops_the_program() {
     let name = ptsname(&terminal, Vec::new()).expect("a name");
     let input = rustix::fs::open(&*name, OFlags::RDWR | OFlags::NOCTTY, Mode::empty()).expect("opened");
     let mut command = tidegate(&RUN);
-    let mut process = Process::of(command.stdin(input).spawn().expect("started"));
+    let mut process = Process::of(command.stdin(input.try_clone().expect("cloned")).spawn().expect("started"));
     drop(command); // closes the terminal in this process
     process.read_log_until("Press Ctrl-C to stop.");
     drop(terminal);
+    // A child of another test can still hold the terminal. The kernel, too, sends the signal only after the last close.
+    while rustix::termios::isatty(&input) {
+        std::thread::yield_now();
+    }
     process.signal(Signal::HUP);
     let Ended { code, stderr, .. } = process.wait();
     assert!(code == Some(0) && stderr.contains("Stopped by SIGHUP."), "{stderr}");
