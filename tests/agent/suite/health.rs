@@ -227,6 +227,10 @@ async fn the_commands_use_what_the_running_agent_remembers() {
     let probe = site.run(&["check", "--probe"]);
     assert_eq!(probe.code, Some(1));
     assert_contains(&probe.stdout, &[&cluster.address(5), "size 5 (assumed), 3 alive"]);
+
+    agent.kill();
+    let without_memory = start(&mut site.command(&["health", "--ok-to-stop", &node]));
+    assert_contains(&output(without_memory, 1, "No"), &["pass --expected-nodes"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

@@ -47,6 +47,10 @@ pub(super) async fn run(
 async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>) -> StopCheck {
     let remembering = clusters::with_memory(state_dir, cluster).await;
     let mut check = remembering.as_ref().unwrap_or(cluster).ok_to_stop(node).await;
+    // Only the agent may remember a sign of missing nodes.
+    if remembering.is_err() && check.assumed_size.is_some() {
+        check.reasons.push("Without the agent, the cluster size is unknown; pass --expected-nodes.".to_owned());
+    }
     check.notes.extend(remembering.err());
     check
 }

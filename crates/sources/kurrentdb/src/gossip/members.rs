@@ -213,6 +213,11 @@ impl Members {
             if is_recent && !has_alias && dead().count() > 1 && dead().any(|member| member.alias().is_some()) {
                 return;
             }
+            // The gossip may not have noticed the death of its predecessor yet.
+            let is_long_dead = |member: &KnownMember| member.dead_since.is_some_and(|died| now - died > NEW_FOR);
+            if new.joined_at.is_some_and(|joined| (now - joined).abs() <= NOTICE_TIME) && dead().all(is_long_dead) {
+                return;
+            }
             // Two different lasting names are two different nodes.
             let former = dead().max_by_key(|member| (!(has_alias && member.alias().is_some()), member.dead_since));
             let Some(former) = former.map(|member| member.address.clone()) else { return };

@@ -25,6 +25,7 @@ pub(super) struct Memory {
     pub(super) size: SizeMemory,
     pub(super) history: ClusterHistory,
     pub(super) starts: Starts,
+    pub(super) needs_credentials: bool,
 }
 
 /// The borrowed form of [`Memory`].
@@ -35,6 +36,7 @@ pub(super) struct Snapshot<'a> {
     pub(super) size: &'a SizeMemory,
     pub(super) history: &'a ClusterHistory,
     pub(super) starts: &'a Starts,
+    pub(super) needs_credentials: bool,
 }
 
 impl Snapshot<'_> {

@@ -76,6 +76,7 @@ impl RoundPoller {
             self.discover(&mut responses, retry).await;
         }
         self.update_trust(&responses);
+        self.update_need_for_credentials(&responses);
         let responders = responders(&self.polled, &responses);
         self.sizes.update(&self.client, &responders, &responses).await;
         let reported_size = self.sizes.largest();
@@ -108,19 +109,19 @@ impl RoundPoller {
     }
 
     async fn request(&mut self, nodes: &[Node], retry: Retry) -> Vec<NodeGossip> {
-        // If the gossip needs credentials, only the certificate can show that an address belongs to the cluster.
-        let needs_credentials = self.polled.iter().any(|polled| polled.requires_credentials);
         for node in nodes {
             if self.polled.iter().all(|polled| polled.node != *node) {
                 let mut polled = PolledNode::new(node.clone());
                 polled.is_trusted = self.tracker.settings.lists(&node.name);
-                polled.trusts_certificate = needs_credentials || self.tracker.members.polled_at(&node.name).is_some();
                 self.polled.push(polled);
             }
         }
+        // If the gossip needs credentials, only the certificate can show that an address belongs to the cluster.
+        let needs_credentials = self.tracker.needs_credentials || self.has_protected_node();
         let client = &*self.client;
         let mut requests = Vec::new();
         for polled in self.polled.iter_mut().filter(|polled| nodes.contains(&polled.node)) {
+            polled.trusts_certificate = needs_credentials;
             requests.push(async move {
                 let result = match polled.timeout.as_ref().filter(|_| retry == Retry::None) {
                     Some(error) => Err(error.clone()),
@@ -130,6 +131,16 @@ impl RoundPoller {
             });
         }
         join_all(requests).await
+    }
+
+    fn has_protected_node(&self) -> bool {
+        self.polled.iter().any(|polled| polled.requires_credentials)
+    }
+
+    fn update_need_for_credentials(&mut self, responses: &[NodeGossip]) {
+        if successes(responses).next().is_some() {
+            self.tracker.needs_credentials = self.has_protected_node();
+        }
     }
 
     /// Adds the responses of the live members that are not polled yet, at their advertised addresses.

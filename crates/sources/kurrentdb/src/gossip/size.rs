@@ -17,6 +17,8 @@ use crate::address::Address;
 const ROUNDS_TO_LEARN: u32 = 3;
 /// The seconds after which a leader has proved that it has a majority. Without one, it steps down within 4 s.
 const LASTING: f64 = 15.0;
+/// The seconds after which more live voters show a larger cluster. The gossip lists a replaced pod as alive for a moment.
+const GROWN: f64 = 2.0 * NOTICE_TIME as f64;
 /// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
 const NEW_MEMBER: f64 = 3_600.0;
 /// The most suspects, and the most harmless seeds.
@@ -59,6 +61,8 @@ pub(super) struct SizeTracker {
 #[derive(Debug, Default)]
 struct Steady {
     voters: usize,
+    /// The time of the first one, in seconds.
+    since: f64,
     rounds: u32,
     healthy_rounds: u32,
     /// Since when the leader has responded, in seconds.
@@ -229,7 +233,7 @@ impl SizeTracker {
     pub(super) fn learn(&mut self, state: &ClusterState, members: &Members, is_healthy: bool, now: f64) {
         let live = live_voters(members);
         if state.leader().is_none() || self.steady.voters != live {
-            self.steady = Steady { voters: live, ..Steady::default() };
+            self.steady = Steady { voters: live, since: now, ..Steady::default() };
         }
         let Some(leader) = state.leader() else { return };
         let is_certain = self.certain().is_some();
@@ -240,11 +244,14 @@ impl SizeTracker {
         if steady.rounds < ROUNDS_TO_LEARN {
             return;
         }
-        if !is_certain && saved.assumed < Some(live) {
+        // The leader keeps a node beyond the cluster's size in this state.
+        let has_clone = state.voters().any(|node| node.is_alive() && node.state.as_deref() == Some("Clone"));
+        let may_be_overlap = saved.assumed.is_some_and(|size| size < live) && (has_clone || now - steady.since < GROWN);
+        if !is_certain && !may_be_overlap && saved.assumed < Some(live) {
             (saved.assumed, saved.is_learned) = (Some(live), false);
         }
         let is_plausible = is_certain || (live % 2 == 1 && !state.size.is_in_doubt);
-        if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible {
+        if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible && !may_be_overlap {
             (saved.assumed, saved.is_learned) = (Some(live), true);
         }
         // The live voters of a lasting leader are a majority, so the size is at most twice their number, less one.

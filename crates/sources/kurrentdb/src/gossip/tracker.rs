@@ -36,6 +36,8 @@ pub(crate) struct ClusterTracker {
     starts: Starts,
     positions: Positions,
     own_cluster: OwnCluster,
+    /// Whether the gossip required credentials in the last round with a response.
+    pub(super) needs_credentials: bool,
     /// Whether a node has responded since the source was opened.
     has_responses: bool,
     /// Whether all configured addresses have changed since the cursor was saved.
@@ -84,6 +86,7 @@ impl ClusterTracker {
             starts: memory.starts,
             positions: Positions::new(settings.intervals.pace),
             own_cluster: OwnCluster::default(),
+            needs_credentials: memory.needs_credentials,
             has_responses: false,
             saved: 0,
             settings,
@@ -97,9 +100,9 @@ impl ClusterTracker {
 
     /// Returns the cursor if it has changed. Each one costs a write to the disk.
     pub(crate) fn take_cursor(&mut self) -> Option<Cursor> {
-        let Self { members, history, starts, .. } = &*self;
+        let Self { ref members, ref history, ref starts, needs_credentials, .. } = *self;
         let configured = self.settings.sorted_names();
-        let snapshot = Snapshot { configured, members, size: &self.size.saved, history, starts };
+        let snapshot = Snapshot { configured, members, size: &self.size.saved, history, starts, needs_credentials };
         let fingerprint = snapshot.fingerprint();
         let cursor = (fingerprint != self.saved).then(|| snapshot.to_cursor())?;
         self.saved = fingerprint;

@@ -114,7 +114,11 @@ impl Scene {
 
     /// Returns the state after the next round.
     async fn round(&mut self) -> Arc<ClusterState> {
-        self.clock.advance(Duration::from_secs(10));
+        self.round_after(seconds(10)).await
+    }
+
+    async fn round_after(&mut self, time: Duration) -> Arc<ClusterState> {
+        self.clock.advance(time);
         let mut state = None;
         while state.is_none() {
             let intake = self.intakes.as_mut().expect("open").next().await;
@@ -272,6 +276,12 @@ async fn another_server_at_an_advertised_address_receives_no_credentials() {
         scene.reopen(|source| source).await;
     }
     assert_eq!(scene.logins(2), logins, "the address was reassigned");
+
+    scene.pages[2].set("/gossip", text(401, ""));
+    scene.reopen(|source| source.with_http_allowed()).await;
+    scene.round().await;
+    scene.round().await;
+    assert_eq!(scene.logins(2), logins, "the gossip of the cluster needs no credentials");
 }
 
 #[tokio::test(start_paused = true)]
@@ -348,6 +358,30 @@ async fn a_configured_size_that_is_too_small_hides_no_death() {
     assert_eq!((state.nodes.len(), state.size.for_stop_check()), (5, 5));
     scene.starts[..3].fill(2);
     assert_eq!(scene.play("LFFff").await.nodes.len(), 3, "all nodes have restarted, as for a resize");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_that_starts_before_the_old_one_counts_as_dead_does_not_raise_the_size() {
+    let mut scene = Scene::start("LFF-").await;
+    scene.play("LFF-").await;
+    scene.set("LFFF");
+    for _ in 0..4 {
+        scene.round_after(seconds(3)).await;
+    }
+    let state = scene.play("LFfF").await;
+    assert_eq!((state.size.voters, state.size.is_in_doubt, scene.retired.clone()), (3, false, vec![scene.name(2)]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_pod_does_not_replace_an_older_dead_node_at_once() {
+    let mut scene = Scene::start("LFFFF-").await;
+    for layout in ["LFFFF-", "LFFFf-", "LFFFf-"] {
+        scene.play(layout).await;
+    }
+    scene.set("LFFFfF");
+    scene.round().await;
+    let state = scene.play("LFFffF").await;
+    assert_eq!((scene.presence(&state, 4), scene.retired.clone()), (Some(Presence::Dead), vec![scene.name(3)]));
 }
 
 #[tokio::test(start_paused = true)]
