@@ -21,7 +21,7 @@ const MAX_CONSUMERS: usize = 50_000;
 
 /// The `consumer-lagging` detector: finds stale read models from each [`LagReading`].
 ///
-/// - **Opens** an error when an event has waited for `max_lag` without a new checkpoint, or when the checkpoint stays beyond the end.
+/// - **Opens** an error when an event has waited for `max_lag` without a new checkpoint, or when the checkpoint stays invalid.
 ///   Opens a warning when the lag is above `max_lag`, and the consumer advances without catching up.
 /// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
 /// - **Missing data**: after a minute without a known lag, the state is unknown.
@@ -59,7 +59,8 @@ impl ConsumerLaggingBuilder {
     }
 
     /// Returns the condition if it has changed.
-    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, reading: LagReading) -> Option<Condition> {
+    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, mut reading: LagReading) -> Option<Condition> {
+        consumer.state.correct_age(&mut reading.lag);
         let at = sample.at.timestamp_millis();
         let was_unknown = consumer.clear_unknown();
         let former = consumer.state.reported.map(|(problem, _)| problem);

@@ -112,6 +112,14 @@ impl Streams {
         stream.has_tombstone = true;
     }
 
+    /// Removes the events after a commit position, as the restore of a backup does.
+    pub fn restore(&mut self, position: u64) {
+        self.log.retain(|event| event.position <= position);
+        for stream in self.by_name.values_mut() {
+            stream.events.retain(|_, index| *index < self.log.len());
+        }
+    }
+
     /// Sets whether the user may read a stream or `$all`. Default: `true`.
     pub fn set_readable(&mut self, stream: &str, is_readable: bool) {
         self.denied.remove(stream);

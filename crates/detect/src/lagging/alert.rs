@@ -30,7 +30,8 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
         ),
         Problem::Ahead => (
             Severity::Error,
-            "will skip events".to_owned(),
+            if matches!(reading.lag, Lag::Lost { .. }) { "has lost its position" } else { "will skip events" }
+                .to_owned(),
             "If the database was restored, stop the consumer, reset its checkpoint and rebuild its data. Otherwise check \
              that `stream` and `checkpoint` in tidegate's configuration belong together.",
         ),
@@ -49,6 +50,14 @@ fn cause(problem: Problem, reading: &LagReading) -> String {
     match &reading.lag {
         Lag::Ahead { checkpoint, end } => {
             format!("Its checkpoint {checkpoint} is beyond the end of {stream}, which ends at {end}.")
+        }
+        Lag::Lost { checkpoint } if &**stream == "$all" => {
+            format!("Its checkpoint {checkpoint} is no longer the position of an event in {stream}.")
+        }
+        Lag::Lost { checkpoint } => {
+            format!(
+                "Its checkpoint is {checkpoint}, but {stream} no longer exists. It was deleted, or lost in a restore."
+            )
         }
         Lag::Behind { checkpoint, event, age, done_in } => {
             let progress = match (problem, checkpoint, done_in) {

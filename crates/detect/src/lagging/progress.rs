@@ -2,7 +2,10 @@
 //!
 //! Only observed time opens an issue. An old event proves nothing by itself: the consumer may be rebuilding its data.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
+use tidegate_event::Name;
 
 use super::{Lag, LagReading};
 use crate::clock::to_ms;
@@ -40,6 +43,8 @@ pub(super) struct Progress {
     timers: Timers,
     /// The problem and the lag in the open issue.
     pub(super) reported: Option<(Problem, i64)>,
+    /// The waiting event and its age in the last reading.
+    waiting: Option<(Name, Duration)>,
     #[serde(skip)]
     pub(super) pending: Option<(Problem, LagReading)>,
 }
@@ -60,6 +65,15 @@ struct Timers {
 }
 
 impl Progress {
+    /// Keeps the age of a waiting event from falling. After a restart, the source has only the leader's clock, which may be wrong.
+    pub(super) fn correct_age(&mut self, lag: &mut Lag) {
+        let last = self.waiting.take();
+        if let Lag::Behind { event, age, .. } = lag {
+            *age = last.filter(|(last, _)| last == event).map_or(*age, |(_, earlier)| earlier.max(*age));
+            self.waiting = Some((event.clone(), *age));
+        }
+    }
+
     pub(super) fn assess(&mut self, reading: &LagReading, at: i64) -> Verdict {
         let max_lag = to_ms(reading.max_lag);
         match reading.lag {
@@ -70,7 +84,7 @@ impl Progress {
             Lag::Behind { checkpoint, age, done_in, .. } => {
                 self.timers.behind(checkpoint, to_ms(age), done_in.is_some(), max_lag, at)
             }
-            Lag::Ahead { .. } => {
+            Lag::Ahead { .. } | Lag::Lost { .. } => {
                 let since = self.timers.ahead_since.unwrap_or(at);
                 self.timers = Timers { ahead_since: Some(since), ..Timers::default() };
                 verdict(Problem::Ahead, at - since, max_lag.min(CONFIRM_AHEAD))

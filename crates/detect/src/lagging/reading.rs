@@ -49,6 +49,11 @@ pub enum Lag {
         /// The end of the stream.
         end: u64,
     },
+    /// The checkpoint was valid, but the stream no longer has an event there, or no longer exists.
+    Lost {
+        /// The checkpoint.
+        checkpoint: u64,
+    },
     /// The search for the oldest waiting event has not ended.
     Scanning {
         /// The searched share of the log after the checkpoint.
@@ -108,6 +113,7 @@ impl fmt::Display for Lag {
             Self::Behind { age, .. } if age.as_secs() > 0 => write!(f, "{} behind", elapsed(to_ms(*age))),
             Self::None | Self::Behind { .. } => f.write_str("up to date"),
             Self::Ahead { .. } => f.write_str("checkpoint beyond the end"),
+            Self::Lost { .. } => f.write_str("checkpoint no longer valid"),
             Self::Scanning { percent } => write!(f, "lag unknown, {percent} % of the log scanned"),
             Self::Outage => f.write_str("lag unknown during the outage"),
             Self::Unreadable => f.write_str("not watched"),

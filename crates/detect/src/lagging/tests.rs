@@ -91,3 +91,21 @@ fn issue_of_a_removed_consumer_closes() {
     observe(&mut detector, &Sample::new(CONSUMER_COUNT, cluster(), 0.0, "1", at(400)).unwrap().into());
     assert_eq!(cause(&tick(&mut detector, 470)[0]), "The consumer was removed from the configuration.");
 }
+
+#[test]
+fn checkpoint_that_is_no_longer_valid_is_an_error() {
+    let findings = play(&mut detector(), 0..60, |_| Lag::Lost { checkpoint: 90 });
+    assert_eq!((findings[0].at, details(&findings[0]).severity), (at(30), Severity::Error));
+    assert_eq!(cause(&findings[0]), "Its checkpoint 90 is no longer the position of an event in $all.");
+}
+
+#[test]
+fn restart_with_a_wrong_clock_keeps_the_error_open() {
+    let mut first = detector();
+    assert!(!play(&mut first, 0..400, |t| behind(7, t, false)).is_empty());
+    let mut second = detector();
+    second.restore_progress(&first.save_progress().unwrap(), Duration::ZERO);
+    let findings = play(&mut second, 405..800, |t| behind(7, t - 405, false));
+    assert!(findings.iter().all(|finding| matches!(finding.condition, Condition::Met(_))), "{findings:?}");
+    assert_eq!(cause(&play(&mut second, 810..820, |_| Lag::None)[0]), "The consumer is up to date.");
+}

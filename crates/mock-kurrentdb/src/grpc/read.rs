@@ -11,6 +11,7 @@ pub(super) struct Refusal(pub(super) &'static str, pub(super) &'static str, pub(
 
 pub(super) const OK: Refusal = Refusal("0", "", "");
 const INVALID_POSITION: Refusal = Refusal("2", "", "Unexpected ReadAllResult: InvalidPosition");
+const INVALID_START: Refusal = Refusal("3", "", "Trying to read from an invalid position.");
 pub(super) const INVALID: Refusal = Refusal("3", "", "The request is invalid.");
 pub(super) const DENIED: Refusal = Refusal("7", "access-denied", "Access Denied");
 const DELETED: Refusal = Refusal("9", "stream-deleted", "The event stream is deleted.");
@@ -57,6 +58,7 @@ impl Reader {
             // A subscription begins after its start.
             Ok(index) => index + usize::from(subscription.is_some() && prepare >= commit),
             Err(index) if commit == 0 || index == streams.log.len() => index,
+            Err(_) if subscription.is_some() => return Err(INVALID_START),
             Err(_) => return Err(INVALID_POSITION),
         };
         Ok(Self { options, name, next, is_confirmed: false, is_live: false })

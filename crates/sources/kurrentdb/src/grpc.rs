@@ -183,6 +183,8 @@ fn check_status(headers: &HeaderMap) -> Result<(), ReadError> {
     Err(match text(headers, "grpc-status") {
         "0" => return Ok(()),
         "2" if text(headers, "grpc-message").contains("InvalidPosition") => ReadError::InvalidPosition,
+        // A subscription reports this differently from a read.
+        "3" if text(headers, "grpc-message").contains("invalid position") => ReadError::InvalidPosition,
         "7" => ReadError::Denied,
         "9" if text(headers, "exception") == "stream-deleted" => ReadError::Deleted,
         "14" => ReadError::node("the node is busy or not ready"),

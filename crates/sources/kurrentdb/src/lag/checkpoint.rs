@@ -102,6 +102,10 @@ impl Checkpoint {
         Self(Location::Ready(Store::External(Arc::new(store))))
     }
 
+    pub(super) fn is_metric(&self) -> bool {
+        matches!(self.0, Location::Metric(_))
+    }
+
     pub(super) fn check(&self, consumed: &str) -> Result<(), String> {
         match &self.0 {
             Location::Ready(Store::Stream(InStream { stream, field })) if stream.is_empty() || field.is_empty() => {
@@ -134,7 +138,7 @@ impl Clients {
             Location::Ready(store) => store,
             Location::Metric(metric) => {
                 let http = self.http.take().map_or_else(metric::transport, Ok)?;
-                Store::External(Arc::new(MetricStore { metric, last: 0.into(), http: self.http.insert(http).clone() }))
+                Store::External(Arc::new(MetricStore { metric, http: self.http.insert(http).clone() }))
             }
             #[cfg(feature = "postgres")]
             Location::Postgres(url, query) => Store::External(Arc::new(self.databases.store(url, query)?)),

@@ -11,6 +11,8 @@ use crate::grpc::{Filter, Record};
 use crate::{KurrentDbError, KurrentDbErrorKind};
 
 pub(super) const ALL: &str = "$all";
+/// The start of the stream names in which Kurrent's samples and Emmett save checkpoints.
+const CHECKPOINT_PREFIX: &str = "checkpoint_";
 /// The source reads this many events of a consumer in each round.
 const MAX_CHECKPOINT_EVERY: u32 = 10_000;
 const MAX_CONSUMERS: usize = 2_000;
@@ -31,7 +33,7 @@ pub struct Consumer {
     pub(super) name: Name,
     pub(super) stream: Name,
     pub(super) filter: Filter,
-    checkpoint: Checkpoint,
+    pub(super) checkpoint: Checkpoint,
     pub(super) checkpoint_every: u32,
     pub(super) max_lag: Duration,
 }
@@ -121,6 +123,13 @@ impl Consumer {
         &*self.stream == ALL
     }
 
+    /// Returns whether it explicitly reads streams that are named like those of checkpoints.
+    fn names_checkpoint_prefix(&self) -> bool {
+        let is_named = |name: &str| name.contains(CHECKPOINT_PREFIX);
+        is_named(&self.stream)
+            || matches!(&self.filter, Filter::StreamPrefixes(all) if all.iter().any(|one| is_named(one)))
+    }
+
     /// Returns the key of its saved scan. A scan is invalid after a change of these settings.
     pub(super) fn fingerprint(&self) -> u64 {
         BuildHasherDefault::<DefaultHasher>::new().hash_one((
@@ -171,9 +180,9 @@ impl LagSettings {
     }
 
     /// Returns whether an event is neither a system event nor a checkpoint, also of a consumer that is not configured.
-    pub(super) fn is_work(&self, event: &Record) -> bool {
+    pub(super) fn is_work(&self, consumer: &Consumer, event: &Record) -> bool {
         let is_checkpoint = self.checkpoint_streams.contains(&event.stream)
-            || event.stream.starts_with("checkpoint_")
+            || (event.stream.starts_with(CHECKPOINT_PREFIX) && !consumer.names_checkpoint_prefix())
             || event.event_type.ends_with("CheckpointStored");
         !is_checkpoint && !event.event_type.starts_with('$')
     }

@@ -1,7 +1,6 @@
 //! A checkpoint in a Prometheus metric.
 
 use std::error::Error;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -25,8 +24,6 @@ pub(super) struct Metric {
 pub(super) struct MetricStore {
     pub(super) metric: Metric,
     pub(super) http: HttpTransport,
-    /// The last position. After a restart of the consumer, its gauge is 0 until the next event.
-    pub(super) last: AtomicU64,
 }
 
 pub(super) fn transport() -> Result<HttpTransport, String> {
@@ -64,10 +61,7 @@ impl CheckpointStore for MetricStore {
         let name = &self.metric.name;
         let mut series = Samples::new(response.body(), Format::Text).flatten().filter(|one| self.metric.matches(one));
         match (series.next(), series.next()) {
-            (Some(only), None) if only.value == 0.0 => Ok(Some(self.last.load(Ordering::Relaxed))),
-            (Some(only), None) => {
-                Ok(parse(&only.value.to_string())?.inspect(|position| self.last.store(*position, Ordering::Relaxed)))
-            }
+            (Some(only), None) => Ok(parse(&only.value.to_string())?),
             (None, _) => Err(format!("the response has no matching series of {name}").into()),
             _ => Err(format!("the response has several series of {name}; select one with `labels`").into()),
         }

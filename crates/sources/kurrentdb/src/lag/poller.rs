@@ -77,9 +77,11 @@ impl LagPoller {
         })
     }
 
-    /// Returns the positions of the scans as one line.
+    /// Returns the positions of the scans as one line. It includes the checkpoints that a metric can lose.
     pub(crate) fn saved(&self) -> String {
-        let scans = self.all().filter(|(consumer, one)| consumer.reads_all() && one.search.has_advanced());
+        let scans = self.all().filter(|(consumer, one)| {
+            (consumer.reads_all() && one.search.has_advanced()) || consumer.checkpoint.is_metric()
+        });
         let scans: BTreeMap<_, _> = scans.map(|(consumer, one)| (consumer.fingerprint(), &one.search)).collect();
         serde_json::to_string(&scans).unwrap_or_default()
     }

@@ -19,8 +19,8 @@ const SHARE: f64 = 0.1;
 const RECENT_BYTES: u64 = 1 << 20;
 /// The time after which a scan is interrupted.
 const SLICE: Duration = Duration::from_secs(3);
-/// The number of events that a shared scan transfers unnecessarily before it excludes the consumers that select them.
-const SURPLUS_EVENTS: u32 = 100;
+/// The number of a consumer's events that a shared scan transfers unnecessarily before it excludes that consumer.
+const SURPLUS_EVENTS: u32 = 50;
 
 #[derive(Default)]
 pub(super) struct Scanner {
@@ -33,8 +33,8 @@ pub(super) struct Scanner {
 
 struct Member<'a> {
     job: Job<'a>,
-    /// Whether its filter passes events that it does not need, so that it should scan alone.
-    is_noisy: bool,
+    /// The events that have passed its filter in this round, although it did not need them.
+    surplus: u32,
 }
 
 /// The values that all scans of a round have in common.
@@ -69,7 +69,7 @@ impl Scanner {
             .last_end
             .replace(end.commit)
             .map_or(u64::MAX, |last| last.min(end.commit.saturating_sub(RECENT_BYTES)));
-        let members = jobs.into_iter().map(|job| Member { job, is_noisy: false }).filter(|member| member.is_open(end));
+        let members = jobs.into_iter().map(|job| Member { job, surplus: 0 }).filter(|member| member.is_open(end));
         let (recent, old): (Vec<_>, Vec<_>) = members.partition(|member| member.start().commit >= boundary);
         log.scan_recent(recent).await;
         self.budget = self.budget.min(0.0) + interval.as_secs_f64() * SHARE;
@@ -82,7 +82,7 @@ impl Scanner {
             waiting.sort_by_key(|member| (*member.job.turn, member.start()));
             let first = waiting.remove(0);
             let joins =
-                |other: &mut Member<'_>| !other.is_noisy && other.fits(&first) && other.start() >= first.start();
+                |other: &mut Member<'_>| !other.is_noisy() && other.fits(&first) && other.start() >= first.start();
             let mut group: Vec<_> = waiting.extract_if(.., joins).collect();
             group.insert(0, first);
             let began = Instant::now();
@@ -133,6 +133,11 @@ impl Member<'_> {
         self.job.result.is_ok() && self.job.search.needs(end)
     }
 
+    /// Returns whether it should scan alone. Half the limit excludes all busy consumers at the same interruption.
+    fn is_noisy(&self) -> bool {
+        self.surplus > SURPLUS_EVENTS / 2
+    }
+
     /// Returns whether the server can combine their filters.
     fn fits(&self, other: &Member<'_>) -> bool {
         discriminant(&self.job.consumer.filter) == discriminant(&other.job.consumer.filter)
@@ -140,25 +145,34 @@ impl Member<'_> {
 }
 
 impl Log<'_> {
-    /// Scans the new part of the log. Idle consumers have the same position, so they share a scan.
+    /// Scans the new part of the log, once for each kind of filter. Busy consumers are near the end, and scan alone.
     async fn scan_recent(&self, members: Vec<Member<'_>>) {
         let mut groups: Vec<Vec<Member<'_>>> = Vec::new();
         for member in members {
-            match groups.iter_mut().find(|group| group[0].start() == member.start() && group[0].fits(&member)) {
+            match groups.iter_mut().find(|group| group[0].fits(&member)) {
                 Some(group) => group.push(member),
                 None => groups.push(vec![member]),
             }
         }
         let scans: Vec<_> = groups.into_iter().map(|group| self.complete(group)).collect();
+        let noisy = stream::iter(scans).buffer_unordered(CONCURRENCY).concat().await;
+        let scans: Vec<_> = noisy.into_iter().map(|member| self.complete(vec![member])).collect();
         stream::iter(scans).buffer_unordered(CONCURRENCY).count().await;
     }
 
-    async fn complete(&self, mut group: Vec<Member<'_>>) {
+    /// Scans until the members are done. Returns those that must continue alone.
+    async fn complete<'a>(&self, mut group: Vec<Member<'a>>) -> Vec<Member<'a>> {
         let until = Instant::now() + SLICE;
+        let mut noisy = Vec::new();
         while !group.is_empty() && Instant::now() < until {
+            group.sort_by_key(Member::start);
             self.scan(&mut group, until).await;
             group.retain(|member| member.is_open(self.end));
+            if group.len() > 1 {
+                noisy.extend(group.extract_if(.., |member| member.is_noisy()));
+            }
         }
+        noisy
     }
 
     /// Runs one subscription from the position of the first member.
@@ -178,14 +192,12 @@ impl Log<'_> {
 
     async fn subscribe(&self, group: &mut [Member<'_>], start: Position, until: Instant) -> Result<(), ReadError> {
         let mut call = self.connection.read(&Read::Scan(start, &combined_filter(group))).await?;
-        let mut surplus = 0;
+        let mut has_surplus = false;
         loop {
             let reached =
                 match call.next().await?.ok_or_else(|| ReadError::node("the node has ended the subscription"))? {
                     Item::Event { event: Some(event), .. } if event.position <= self.end => {
-                        surplus += u32::from(
-                            self.settings.is_work(&event) && !offer(group, &event, surplus > SURPLUS_EVENTS / 2),
-                        );
+                        has_surplus |= self.offer(group, &event);
                         event.position
                     }
                     Item::Checkpoint(position) => position.min(self.end),
@@ -195,27 +207,27 @@ impl Log<'_> {
             for member in &mut *group {
                 member.job.search.pass(reached);
             }
-            let is_needed = group.iter().any(|member| member.is_open(self.end) && member.start() <= reached);
+            // A short gap to the next member costs less than another subscription.
+            let nearby = reached.commit.saturating_add(RECENT_BYTES);
+            let is_needed = group.iter().any(|member| member.is_open(self.end) && member.start().commit <= nearby);
             // Without any progress, the next scan would only repeat this one.
-            if reached > start && (!is_needed || surplus > SURPLUS_EVENTS || Instant::now() >= until)
-                || reached == self.end
-            {
+            if reached > start && (!is_needed || has_surplus || Instant::now() >= until) || reached == self.end {
                 return Ok(());
             }
         }
     }
-}
 
-/// Passes an event to the members that select it. Returns whether the transfer was unavoidable.
-fn offer(group: &mut [Member<'_>], event: &Record, is_noise: bool) -> bool {
-    let (mut is_selected, mut is_needed) = (false, false);
-    for Member { job, is_noisy } in group.iter_mut().filter(|member| member.job.consumer.selects(event)) {
-        is_selected = true;
-        is_needed |= job.search.needs(event.position);
-        *is_noisy |= is_noise && !job.search.needs(event.position);
-        job.search.add(job.consumer, event.position, event, None);
+    /// Passes an event to the members that select it. Returns whether one of them causes too many needless transfers.
+    fn offer(&self, group: &mut [Member<'_>], event: &Record) -> bool {
+        let selects = |job: &Job<'_>| job.consumer.selects(event) && self.settings.is_work(job.consumer, event);
+        let mut members: Vec<_> = group.iter_mut().filter(|member| selects(&member.job)).collect();
+        let is_needed = members.iter().any(|member| member.job.search.needs(event.position));
+        for Member { job, surplus } in &mut members {
+            *surplus += u32::from(!is_needed);
+            job.search.add(job.consumer, event.position, event, None);
+        }
+        !is_needed && members.iter().any(|member| member.surplus > SURPLUS_EVENTS)
     }
-    is_needed || !is_selected
 }
 
 fn combined_filter(group: &[Member<'_>]) -> Filter {

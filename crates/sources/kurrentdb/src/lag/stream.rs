@@ -13,7 +13,7 @@ pub(super) async fn search(mut job: Job<'_>, settings: &LagSettings, session: &S
     // The event may have expired, so each round reads it again.
     job.search.forget_found();
     let mut result = read(&mut job, settings, &session.main).await;
-    if is_before_range(&job, &result) {
+    if is_before_range(&job, &result) || matches!(result, Err(Failure::NoStream(_))) {
         result = read(&mut job, settings, session.leader().await).await;
     }
     if is_before_range(&job, &result) {
@@ -62,7 +62,7 @@ async fn read_page(
                 // The link of a large event is cut off.
                 let entry = link.iter().chain(&event).find(|record| record.stream == stream);
                 let position = Position::at(entry.map_or(next, |entry| entry.revision));
-                match event.as_ref().filter(|event| settings.is_work(event)) {
+                match event.as_ref().filter(|event| settings.is_work(job.consumer, event)) {
                     Some(event) => job.search.add(job.consumer, position, event, link.as_ref()),
                     None => job.search.pass(position),
                 }

@@ -13,6 +13,8 @@ const CLEAR_GAIN: f64 = 0.1;
 const REASONABLE_WAIT: f64 = 6.0 * 3_600.0;
 /// The time for which a consumer counts as gaining after its best result.
 const SETBACK: f64 = 60.0;
+/// The resets of the checkpoint that count as the start of a rebuild. Further ones are a crash loop.
+const REBUILDS: u32 = 2;
 
 #[derive(Default)]
 pub(super) struct Trend {
@@ -21,7 +23,8 @@ pub(super) struct Trend {
     points: VecDeque<Point>,
     /// The lowest lag and backlog during a gain. Between bursts or crashes, a consumer only seems to gain.
     best: Option<Point>,
-    was_reset: bool,
+    /// The resets of the checkpoint since the lag was last within its threshold.
+    resets: u32,
 }
 
 #[derive(Clone, Copy)]
@@ -54,11 +57,10 @@ impl Trend {
         if point.lag < NORMAL_LAG || has_stopped || is_reset {
             self.points.clear();
         }
-        // One reset starts a rebuild. Further ones are a crash loop.
-        if point.lag <= max_lag || has_stopped || (is_reset && !self.was_reset) {
+        if point.lag <= max_lag || has_stopped || (is_reset && self.resets < REBUILDS) {
             self.best = None;
         }
-        self.was_reset = (self.was_reset || is_reset) && point.lag > max_lag;
+        self.resets = if point.lag > max_lag { self.resets.saturating_add(is_reset.into()) } else { 0 };
         self.points.extend((point.checkpoint != previous && point.lag >= NORMAL_LAG).then_some(point));
         while self.points.len() > 2 && point.at - self.points[1].at > WINDOW.min(2.0 * max_lag) {
             self.points.pop_front();
@@ -104,6 +106,8 @@ mod tests {
         assert_eq!(estimate(|t| (t / 60, 100 + t, 90_000 - t / 60)), None, "a crawl on an idle stream");
         assert_eq!(estimate(|t| (t.min(200), 90_000 - t.min(200), 900 - t.min(200))), None, "a stopped rebuild");
         assert_eq!(estimate(|t| (t % 130, 9_000 + t - t % 130 * 9, 900 + t - t % 130 * 5)), None, "a crash loop");
+        let restarted = |t| (t % 250, 90_000 + t - t % 250 * 9, 900 - t % 250 * 2);
+        assert_eq!(estimate(restarted), Some(350), "a rebuild that is started twice");
         assert_eq!(estimate(|t| (t, 900 + t / 10, 1_000 + t / 205 * 220 - t)), None, "bursts that add up");
     }
 }

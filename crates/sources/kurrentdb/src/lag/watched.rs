@@ -14,7 +14,7 @@ use super::search::{End, Job, Search};
 use super::session::Session;
 use super::stores::Fetched;
 use super::trend::{Point, Trend};
-use crate::grpc::ReadError;
+use crate::grpc::{Read, ReadError};
 use crate::source::Inner;
 
 pub(super) struct Watched {
@@ -27,11 +27,14 @@ pub(super) struct Watched {
     read_at: Instant,
     pub(super) lag: Lag,
     has_warned: bool,
+    /// Whether a checkpoint was valid once. An invalid one is then due to the database, not to the settings.
+    was_valid: bool,
 }
 
 impl Watched {
     pub(super) fn new(search: Search) -> Self {
         Self {
+            was_valid: search.has_advanced(),
             search,
             turn: 0,
             history: History::default(),
@@ -62,16 +65,36 @@ impl Watched {
             Store::External(_) => fetched.unwrap_or((Ok(self.search.checkpoint), self.read_at)),
         };
         self.read_at = read_at;
+        let checkpoint = match checkpoint {
+            Ok(Some(0)) if consumer.checkpoint.is_metric() => self.replace_zero(consumer, session).await,
+            other => other,
+        };
         self.search.move_to(checkpoint.map_err(|failure| self.result = Err(failure)).ok()?);
         Some(Job { consumer, search: &mut self.search, turn: &mut self.turn, result: &mut self.result })
+    }
+
+    /// Returns the position for a gauge of 0, which lasts from a restart of the consumer until its next event.
+    /// Without an earlier position, only new events count.
+    async fn replace_zero(&self, consumer: &Consumer, session: &Session<'_>) -> Result<Option<u64>, Failure> {
+        if self.search.checkpoint.is_some() {
+            return Ok(self.search.checkpoint);
+        }
+        let read = if consumer.reads_all() { Read::LastOfAll } else { Read::Last(&consumer.stream) };
+        let last = async { session.main.read(&read).await?.single().await };
+        let last = last.await.map_err(|error| Failure::read(&consumer.stream, error))?;
+        Ok(last.map(|event| if consumer.reads_all() { event.position.commit } else { event.revision }))
     }
 
     pub(super) fn assess(&mut self, consumer: &Consumer, inner: &Inner, started: Instant) -> Lag {
         let end = match self.result {
             Ok(end) => end,
             Err(Failure::Outage) => return Lag::Outage,
+            Err(Failure::NoStream(_) | Failure::Read(_, ReadError::InvalidPosition)) if self.was_valid => {
+                return self.search.checkpoint.map_or(Lag::Unreadable, |checkpoint| Lag::Lost { checkpoint });
+            }
             Err(_) => return Lag::Unreadable,
         };
+        self.was_valid |= self.search.checkpoint > Some(0);
         let since = |instant: Instant| instant.elapsed().as_secs_f64() * inner.gossip.intervals.pace;
         let now = since(started);
         let Search { checkpoint, scanned, ref found, .. } = self.search;
@@ -94,7 +117,9 @@ impl Watched {
         };
         let reported = end.date.unwrap_or_else(|| inner.client.clock.system_time()) - event.appended;
         let in_stream = self.history.plausible_age(event.position, reported.as_seconds_f64(), now);
-        let until_linked = (event.appended - event.created).as_seconds_f64().max(0.0);
+        // A system projection links each event at once. An application can link old events at any time.
+        let linked_after = (event.appended - event.created).as_seconds_f64().max(0.0);
+        let until_linked = if consumer.stream.starts_with('$') { linked_after } else { 0.0 };
         // The checkpoint from a slow store is old, and the consumer may have handled the event since.
         let lag = (in_stream + until_linked - since(self.read_at)).max(0.0);
         Lag::Behind {
@@ -108,6 +133,7 @@ impl Watched {
     pub(super) fn supply(&self, consumer: &Consumer, inner: &Inner) -> Supply {
         let name = &consumer.name;
         match (&self.result, &self.lag) {
+            (_, Lag::Lost { .. }) => Supply::Available,
             (Err(failure), _) => failure.supply(name, inner.client.credentials.as_ref()),
             (_, Lag::Scanning { percent }) => {
                 Shortage::Interrupted.because(&format!("the log scan for consumer {name} is at {percent} %"), "")

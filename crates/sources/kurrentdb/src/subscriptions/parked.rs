@@ -100,6 +100,10 @@ impl Group {
         let since_base = |now: f64, base: f64| if now < base { now } else { now - base };
         let rejected = since_base(counts.rejected, self.base.rejected);
         let exhausted = since_base(counts.exhausted, self.base.exhausted);
+        // The counters include replayed messages, so the parked ones may be of either kind.
+        if rejected > 0.0 && exhausted > 0.0 && rejected + exhausted > counts.parked {
+            return None;
+        }
         origin_of_messages(rejected > 0.0, exhausted > 0.0, rejected + exhausted >= counts.parked)
     }
 }
@@ -148,5 +152,6 @@ mod tests {
         assert_eq!(reason(3.0, 7.0, 0.0).unwrap(), "The consumer rejected them.");
         assert_eq!(reason(9.0, 1.0, 0.0).unwrap(), "The consumer rejected the latest ones.");
         assert_eq!(reason(9.0, 0.0, 0.0), None);
+        assert_eq!(reason(3.0, 9.0, 3.0), None, "some of them were replayed");
     }
 }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use tidegate_detect::{Lag, LagReading};
-use tidegate_event::{Cursor, Event, Signal};
+use tidegate_event::{Cursor, Event, Labels, Signal};
 use tidegate_source::{Intake, Source, SourceError};
 use tidegate_source_kurrentdb::{Checkpoint, CheckpointStore, Consumer, KurrentDb, KurrentDbBuilder};
 use tidegate_testkit::kurrentdb::streams::Streams;
@@ -161,6 +162,97 @@ async fn idle_consumers_share_one_scan_that_survives_a_restart() {
     assert_eq!(setup.cluster.streams(|streams| streams.scanned), 1);
 }
 
+#[tokio::test]
+async fn busy_consumers_share_the_scan_of_new_events() {
+    let names: Vec<String> = (10..40).map(|number| format!("team{number}")).collect();
+    let work = |streams: &mut Streams| {
+        for name in &names {
+            let handled = streams.append(&format!("{name}-1"), "Changed", "");
+            streams.save_checkpoint(name, Some(handled));
+        }
+        for _ in 0..1_000 {
+            streams.append("order-1", "Changed", "");
+        }
+    };
+    let consumers = names.iter().map(|name| consumer(name, "$all").with_stream_prefixes([format!("{name}-")]));
+    let mut setup = Setup::with_pace(10.0, consumers, work).await;
+    setup.expect(&["up to date"; 30]).await;
+    setup.cluster.streams(|streams| {
+        work(streams);
+        streams.scanned = 0;
+    });
+    setup.expect(&["up to date"; 30]).await;
+    let scanned = setup.cluster.streams(|streams| streams.scanned);
+    assert!((1_000..3_000).contains(&scanned), "{scanned}");
+}
+
+#[tokio::test]
+async fn restore_restarts_the_scan_and_reveals_lost_checkpoints() {
+    static POSITION: AtomicU64 = AtomicU64::new(0);
+    static REVISION: AtomicU64 = AtomicU64::new(1);
+    let consumers = [
+        consumer("a", "$all").with_type_prefixes(["Refunded"]),
+        Consumer::new("b", "$all", Checkpoint::custom(InMemory(&POSITION))),
+        Consumer::new("c", "mail-1", Checkpoint::custom(InMemory(&REVISION))),
+    ];
+    let mut backup = 0;
+    let mut setup = Setup::new(consumers, |streams| {
+        let handled = streams.append("order-1", "Refunded", "");
+        streams.save_checkpoint("a", Some(handled));
+        backup = streams.append("order-1", "Closed", "");
+        streams.append("mail-1", "Sent", "odd");
+        POSITION.store(streams.append("mail-1", "Sent", ""), Ordering::Relaxed);
+    })
+    .await;
+    setup.expect(&["up to date"; 3]).await;
+    setup.cluster.streams(|streams| {
+        streams.restore(backup);
+        for event_type in ["Refunded", "Placed", "Placed", "Placed"] {
+            streams.append("order-2", event_type, "");
+        }
+    });
+    setup.expect(&["0@order-2", "checkpoint no longer valid", "checkpoint no longer valid"]).await;
+}
+
+#[tokio::test]
+async fn gauge_of_zero_counts_only_new_events_also_after_a_restart() {
+    let metrics = Server::start(|_| text(200, "position 0\n")).await;
+    let metric = Checkpoint::metric(tidegate_base::Secret::literal(metrics.url()), "position", Labels::default());
+    let consumers = [Consumer::new("a", "$all", metric.clone()), Consumer::new("b", "order-1", metric)];
+    let mut setup = Setup::new(consumers, |streams| {
+        streams.append("order-1", "Placed", "");
+        streams.append("order-1", "Paid", "");
+    })
+    .await;
+    setup.expect(&["up to date"; 2]).await;
+    setup.cluster.streams(|streams| streams.append("order-1", "Sent", ""));
+    setup.expect(&["2@order-1"; 2]).await;
+    setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
+    setup.expect(&["2@order-1"; 2]).await;
+}
+
+#[tokio::test]
+async fn business_stream_may_be_named_like_a_checkpoint() {
+    let consumers =
+        [consumer("a", "checkpoint_gate-1"), consumer("b", "$all").with_stream_prefixes(["checkpoint_gate-"])];
+    let mut setup = Setup::new(consumers, |streams| {
+        streams.save_checkpoint("a", None);
+        streams.save_checkpoint("b", None);
+        streams.append("checkpoint_gate-1", "Passed", "");
+    })
+    .await;
+    setup.expect(&["0@checkpoint_gate-1"; 2]).await;
+}
+
+struct InMemory(&'static AtomicU64);
+
+#[async_trait::async_trait]
+impl CheckpointStore for InMemory {
+    async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
+        Ok(Some(self.0.load(Ordering::Relaxed)))
+    }
+}
+
 struct Hanging;
 
 #[async_trait::async_trait]
@@ -172,7 +264,7 @@ impl CheckpointStore for Hanging {
 
 #[tokio::test]
 async fn huge_event_and_hanging_store_hide_nothing() {
-    let metrics = Server::start(|_| text(200, "position{app=\"x\"} 9\nposition{app=\"y\"} 0e3\n")).await;
+    let metrics = Server::start(|_| text(200, "position{app=\"x\"} 9\nposition{app=\"y\"} 1e0\n")).await;
     let metric = Checkpoint::metric(
         tidegate_base::Secret::literal(metrics.url()),
         "position",
@@ -184,12 +276,13 @@ async fn huge_event_and_hanging_store_hide_nothing() {
         Consumer::new("c", "$all", Checkpoint::custom(Hanging)),
     ];
     let mut setup = Setup::new(consumers, |streams| {
-        let handled = streams.append("order-1", "Placed", "");
+        streams.append("order-1", "Placed", "");
+        let handled = streams.append("order-1", "Paid", "");
         streams.save_checkpoint("a", Some(handled));
         streams.append("order-1", "Scanned", "SECRET  ".repeat(2 << 20));
     })
     .await;
-    setup.expect(&["1@order-1", "1@order-1", "not watched"]).await;
+    setup.expect(&["2@order-1", "2@order-1", "not watched"]).await;
 }
 
 #[tokio::test]
