@@ -116,8 +116,10 @@ impl Connectors {
         Vec::new()
     }
 
-    pub(crate) fn exist(&self) -> bool {
-        !self.old_errors.is_empty()
+    /// Returns the most events per second that the connectors write for themselves.
+    pub(crate) fn own_rate(&self) -> f64 {
+        // Each saves a checkpoint every 5 s. Up to 25.0, it also renews a lease of 5 s.
+        2.0 * self.old_errors.len() as f64
     }
 
     /// Reads all pages. Returns `None` if the node has no such path.

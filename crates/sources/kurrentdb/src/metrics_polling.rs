@@ -266,7 +266,8 @@ impl MetricsPoller {
                 untrusted: &untrusted,
                 written,
                 has_new_events: subscriptions.has_new_events,
-                own_events: if connectors.exist() { f64::INFINITY } else { subscriptions.own_events },
+                own_events: subscriptions.own_events,
+                own_rate: connectors.own_rate(),
                 pace: self.pace,
             };
             projections.complete(&mut samples, &self.reader, &leader, origin).await;

@@ -75,6 +75,8 @@ pub(crate) struct Leader<'a> {
     pub(crate) has_new_events: bool,
     /// The most events that subscriptions and connectors can have written since then.
     pub(crate) own_events: f64,
+    /// The same per second for connectors.
+    pub(crate) own_rate: f64,
     /// The speed of the node's time.
     pub(crate) pace: f64,
 }
@@ -180,6 +182,7 @@ impl Projections {
             appends: count_appends(samples, "successful"),
             events: value(samples, "kurrentdb.io_events", ("activity", "written")),
             own_events: if may_emit { f64::INFINITY } else { leader.own_events },
+            own_rate: leader.own_rate,
             has_new_events: leader.has_new_events,
         };
         let missed = self.writes.missed_by(positions, signs);

@@ -32,8 +32,10 @@ pub(super) struct Signs {
     pub(super) appends: f64,
     /// All written events, including those of the server.
     pub(super) events: Option<f64>,
-    /// The most events that projections, subscriptions and connectors can have written since the last scrape.
+    /// The most events that projections and subscriptions can have written since the last scrape.
     pub(super) own_events: f64,
+    /// The most events per second that connectors write.
+    pub(super) own_rate: f64,
     /// Whether a subscription has seen a new event of a client since then.
     pub(super) has_new_events: bool,
 }
@@ -49,11 +51,13 @@ impl Writes {
         let Some((last, last_front)) = self.last.replace((signs, front)) else { return Vec::new() };
         let events = signs.events.zip(last.events).map(|(now, before)| now - before);
         let has_events = events.map_or(signs.log_end > last.log_end, |events| events > 0.0);
-        let explained = signs.own_events + IDLE_RATE * (signs.seconds - last.seconds).abs();
+        let seconds = (signs.seconds - last.seconds).abs();
+        let own_events = signs.own_events + signs.own_rate * seconds;
+        let explained = own_events + IDLE_RATE * seconds;
         self.busy = if events > Some(explained) && front <= last_front { self.busy.saturating_add(1) } else { 0 };
         let has_append = signs.appends > last.appends && has_events;
         let has_write = signs.has_new_events || front > last_front || has_append || self.busy >= BUSY_SCRAPES;
-        let is_clear = has_write || (positions.len() > THREADS && events <= Some(signs.own_events));
+        let is_clear = has_write || (positions.len() > THREADS && events <= Some(own_events));
         self.unclear = if is_clear { 0 } else { self.unclear.saturating_add(has_events.into()) };
         // Some projections also read links or deletions, so a few can stay ahead without a new write.
         let (_, middle) = positions[(positions.len() - 1) / 2];
@@ -101,7 +105,7 @@ mod tests {
             appends: appends * scrape,
             events: Some(events * scrape),
             own_events,
-            has_new_events: false,
+            ..Signs::default()
         };
         let missed = (0..10).flat_map(|scrape| writes.missed_by(vec![("a", 1.0)], signs(scrape.into()))).count();
         (missed, writes.doubt().is_some())
@@ -113,5 +117,21 @@ mod tests {
         assert_eq!(lone(0.0, 75.0, 70.0), (0, true), "checkpoints");
         assert_eq!(lone(0.0, 2.0, 0.0), (0, true), "statistics");
         assert_eq!(lone(1.0, 0.0, 0.0), (0, false), "empty appends");
+    }
+
+    #[test]
+    fn a_connector_explains_only_its_own_events() {
+        for (events, expected) in [(150.0, 5), (6.0, 0)] {
+            let mut writes = Writes::default();
+            let signs = |scrape: f64| Signs {
+                seconds: 15.0 * scrape,
+                events: Some(events * scrape),
+                own_rate: 2.0,
+                ..Signs::default()
+            };
+            let frozen = || ["a", "b", "c", "d", "e"].map(|name| (name, 1.0)).to_vec();
+            let missed = (0..10).map(|scrape| writes.missed_by(frozen(), signs(scrape.into())).len()).last();
+            assert_eq!((missed, writes.doubt().is_some()), (Some(expected), false), "{events}");
+        }
     }
 }
