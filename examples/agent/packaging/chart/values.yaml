@@ -12,6 +12,8 @@ commonLabels: {}
 commonAnnotations: {}
 
 image:
+  # A prefix for the repository. global.imageRegistry does not apply.
+  registry: ""
   repository: tidegate
   # Default: the appVersion of the chart.
   tag: ""
@@ -20,7 +22,7 @@ image:
 # Default: global.imagePullSecrets.
 imagePullSecrets: []
 
-# 1, or 2 with the state in PostgreSQL. Two replicas need the keys postgres-url and agents-token.
+# 1, or 2 with the state in PostgreSQL. Two replicas need the keys postgres-url and agents-token. Alias: replicaCount.
 replicas: 1
 # Releases that share a PostgreSQL database need different shard names.
 shard: default
@@ -97,6 +99,8 @@ ingress:
 
 serviceMonitor:
   enabled: false
+  # Default: the namespace of the agents.
+  namespace: ""
   # Must match the serviceMonitorSelector of your Prometheus.
   labels: {}
   interval: ""
@@ -114,6 +118,10 @@ extraManifests: []
 topologySpreadConstraints: []
 # Probes and security contexts are merged into the defaults.
 readinessProbe: {}
+# Aliases, appended to env, extraVolumes and extraVolumeMounts. They do not apply to node agents.
+extraEnv: []
+volumes: []
+volumeMounts: []
 
 # Pod settings. Each is also available under nodeAgents, which inherits only priorityClassName.
 resources:

@@ -16,6 +16,10 @@ Template names are shared with a parent chart, so these differ from the names th
 {{ .Values.namespaceOverride | default .Release.Namespace }}
 {{- end }}
 
+{{- define "tidegate.replicas" -}}
+{{ .Values.replicaCount | default .Values.replicas }}
+{{- end }}
+
 {{- define "tidegate.headless" -}}
 {{ include "tidegate.resourceName" . }}{{ if not .Values.service.headless }}-agents{{ end }}
 {{- end }}
@@ -40,6 +44,8 @@ name: {{ .name }}
 
 {{- define "tidegate.imageReference" -}}
 {{- with .Values.image }}
+{{- /* global.imageRegistry would change the image of existing subcharts. */}}
+{{- with .registry }}{{ trimSuffix "/" . }}/{{ end }}
 {{- .repository }}:{{ .tag | default $.Chart.AppVersion }}{{ with .digest }}@{{ . }}{{ end }}
 {{- end }}
 {{- end }}

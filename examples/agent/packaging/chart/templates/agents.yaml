@@ -1,7 +1,8 @@
 {{- if ne (toString .Values.enabled) "false" }}
 {{- $name := include "tidegate.resourceName" . }}
 {{- $workload := dict "root" . "name" $name "values" .Values }}
-{{- $shared := gt (int .Values.replicas) 1 -}}
+{{- $env := concat (.Values.env | default list) (.Values.extraEnv | default list) }}
+{{- $shared := gt (include "tidegate.replicas" $ | int) 1 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,7 +15,7 @@ spec:
   {{- else }}
   # Without [shared_state], a second replica would send every alert again.
   {{- end }}
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "tidegate.replicas" . }}
   # The default waits until the pod is ready, so a pod with a wrong image would never be replaced.
   podManagementPolicy: Parallel
   selector:
@@ -45,9 +46,9 @@ spec:
         {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 10001 "fsGroup" 10001) | toYaml | nindent 8 }}
       containers:
         - {{ include "tidegate.container" $workload | indent 10 | trim }}
-          {{- if or $shared .Values.env }}
+          {{- if or $shared $env }}
           env:
-            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+            {{- with $env }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- end }}
           {{- if $shared }}
             - name: POD
@@ -72,7 +73,7 @@ spec:
             {{- range $index, $secret := .Values.extraSecrets }}
             - { name: extra-{{ $index }}, mountPath: {{ print "/run/secrets/extra/" $secret | quote }}, readOnly: true }
             {{- end }}
-            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+            {{- with concat (.Values.extraVolumeMounts | default list) (.Values.volumeMounts | default list) }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- with .Values.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: configuration
@@ -98,7 +99,7 @@ spec:
             optional: true
             defaultMode: 0440
         {{- end }}
-        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with concat (.Values.extraVolumes | default list) (.Values.volumes | default list) }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -8,7 +8,7 @@ data:
   tidegate.toml: |
     state_dir = "/var/lib/tidegate"
     {{- with .Values.topLevel.config }}{{ trim . | nindent 4 }}{{ end }}
-    {{- if gt (int .Values.replicas) 1 }}
+    {{- if gt (include "tidegate.replicas" $ | int) 1 }}
 
     [shared_state]
     shard = {{ toJson .Values.shard }}

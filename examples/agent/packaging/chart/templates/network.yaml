@@ -28,7 +28,7 @@ spec:
   {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
   {{- include "tidegate.fields" (pick $service "type" "loadBalancerClass" "loadBalancerSourceRanges") | trim | nindent 2 }}
   {{- end }}
-  {{- if eq (int .Values.replicas) 1 }}
+  {{- if eq (include "tidegate.replicas" $ | int) 1 }}
   publishNotReadyAddresses: true
   {{- end }}
   selector:
@@ -74,8 +74,12 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "tidegate.metadata" (dict "root" . "name" $name "labels" .Values.serviceMonitor.labels) | nindent 2 }}
+  {{- include "tidegate.metadata" (dict "root" . "name" $name "namespace" .Values.serviceMonitor.namespace "labels" .Values.serviceMonitor.labels) | nindent 2 }}
 spec:
+  {{- if .Values.serviceMonitor.namespace }}
+  namespaceSelector:
+    matchNames: [{{ include "tidegate.targetNamespace" . | quote }}]
+  {{- end }}
   # The rules in docs/prometheus/alerts.yml need job="tidegate".
   jobLabel: app.kubernetes.io/name
   # Only the headless Service has this label, so each agent is scraped once.
@@ -84,6 +88,6 @@ spec:
       app: {{ $name }}
   endpoints:
     - port: status
-      {{- with include "tidegate.fields" (omit .Values.serviceMonitor "enabled" "labels") }}{{ trim . | nindent 6 }}{{ end }}
+      {{- with include "tidegate.fields" (omit .Values.serviceMonitor "enabled" "labels" "namespace") }}{{ trim . | nindent 6 }}{{ end }}
 {{- end }}
 {{- end }}

@@ -38,7 +38,7 @@ data:
     name = "central"
     sink = "tidegate"
     urls = [
-      {{- range until (int $.Values.replicas) }}
+      {{- range until (include "tidegate.replicas" $ | int) }}
       "http://{{ $name }}-{{ . }}.{{ include "tidegate.headless" $ }}.{{ $namespace }}.svc:2115",
       {{- end }}
     ]

@@ -4,6 +4,22 @@
 {{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; use another release name, or set fullnameOverride" $name) }}
 {{- end }}
 {{- with .Values }}
+{{- /* Other charts have these four values. The schema allows them, because its errors cannot name an alternative. */}}
+{{- if hasKey .ingress "hosts" }}
+{{- fail "ingress.hosts is not supported; set ingress.host to the host name of the status page" }}
+{{- end }}
+{{- if hasKey .ingress "tls" }}
+{{- fail "ingress.tls is not supported; the Ingress always uses TLS, so set only ingress.tlsSecret to the name of the certificate Secret" }}
+{{- end }}
+{{- if hasKey . "persistence" }}
+{{- fail "persistence is not supported; each agent always has a volume, so set only storage.size and storage.className" }}
+{{- end }}
+{{- if hasKey . "podDisruptionBudget" }}
+{{- fail "podDisruptionBudget is not supported; `replicas: 2` creates a budget with maxUnavailable: 1" }}
+{{- end }}
+{{- if and .replicaCount (gt (int .replicas) (int .replicaCount)) }}
+{{- fail "replicas is 2, but its alias replicaCount is 1; remove one of them" }}
+{{- end }}
 {{- $exposed := ne (.service.type | default "ClusterIP") "ClusterIP" }}
 {{- if and .service.headless (or $exposed (ne (.service.port | default 2115 | int) 2115)) }}
 {{- fail "service.headless allows only the type ClusterIP and the port 2115; remove service.type and service.port" }}
@@ -20,7 +36,7 @@
 {{- if and .ingress.enabled (not .ingress.host) }}
 {{- fail "ingress.host is empty; set it to the host name of the status page" }}
 {{- end }}
-{{- if and (or .ingress.enabled $exposed (gt (int .replicas) 1)) (not .status.token) }}
+{{- if and (or .ingress.enabled $exposed (gt (include "tidegate.replicas" $ | int) 1)) (not .status.token) }}
 {{- fail "status.token is false; set it to true for an Ingress, a NodePort, a LoadBalancer or two replicas" }}
 {{- end }}
 {{- if and .nodeAgents.enabled (not (or .nodeAgents.nodeSelector (.nodeAgents.affinity).nodeAffinity)) }}
