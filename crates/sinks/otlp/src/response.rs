@@ -27,8 +27,8 @@ pub(crate) enum Reply {
     },
     TooLarge(Reason),
     Rejected(Reason),
-    /// The path of the signal does not exist.
-    NotFound(SinkError),
+    /// The path of the signal does not exist, or is closed to this client.
+    Refused(StatusCode, SinkError),
     Failed(SinkError),
 }
 
@@ -71,19 +71,20 @@ impl Reply {
             Verdict::Rejected => Self::Failed(error(SinkErrorKind::Misconfigured).with_advice(USE_HTTP_PORT)),
             Verdict::Failed(kind) if status == StatusCode::NOT_FOUND => {
                 let advice = format!("check `endpoint`, or {}", without(signal));
-                Self::NotFound(error(kind).with_advice(&advice))
+                Self::Refused(status, error(kind).with_advice(&advice))
             }
             Verdict::Failed(kind @ SinkErrorKind::Unauthorized) => {
-                Self::Failed(error(kind).with_advice("check `headers`, or `username` and `password`"))
+                Self::Refused(status, error(kind).with_advice("check `headers`, or `username` and `password`"))
             }
+            Verdict::Failed(kind) if status == StatusCode::METHOD_NOT_ALLOWED => Self::Refused(status, error(kind)),
             Verdict::Failed(kind) => Self::Failed(error(kind)),
         }
     }
 }
 
 /// Returns the rejection of an event by an endpoint that supports only the other signal.
-pub(crate) fn unsupported(signal: Signal) -> Reply {
-    Reply::Rejected(Reason::new(format!("{SERVICE} has no path {}; {}", signal.path(), without(signal))))
+pub(crate) fn unsupported(signal: Signal, status: StatusCode) -> Reply {
+    Reply::Rejected(Reason::new(format!("{SERVICE} returns {status} for {}; {}", signal.path(), without(signal))))
 }
 
 /// Returns the setting that stops the requests for a signal.

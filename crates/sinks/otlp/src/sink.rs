@@ -9,8 +9,8 @@ use base64::engine::general_purpose::STANDARD;
 use chrono::{DateTime, TimeDelta, Utc};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use http::HeaderName;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
+use http::{HeaderName, StatusCode};
 use tidegate_base::{Clock as _, Secret, SystemClock};
 use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
@@ -48,9 +48,9 @@ pub struct OtlpSink {
 pub(crate) enum PathState {
     #[default]
     Unknown,
-    /// It has accepted events, so a 404 is a temporary failure.
+    /// It has accepted events, so a refusal is a temporary failure.
     Present,
-    MissingUntil(DateTime<Utc>),
+    MissingUntil(DateTime<Utc>, StatusCode),
 }
 
 /// The partial successes since the start.
@@ -91,24 +91,31 @@ impl OtlpSink {
         let path = || self.paths[signal as usize].lock().unwrap_or_else(PoisonError::into_inner);
         let before = *path();
         let now = self.clock.steady_time();
-        if matches!(before, PathState::MissingUntil(end) if now < end) {
-            return unsupported(signal);
+        if let PathState::MissingUntil(end, status) = before
+            && now < end
+        {
+            return unsupported(signal, status);
         }
         let body = encode(deliveries, &self.resource_attributes);
         let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
         if matches!(reply, Reply::Accepted | Reply::Partial { .. }) {
             *path() = PathState::Present;
         }
-        if matches!(reply, Reply::NotFound(_)) && before != PathState::Present && self.accepts(signal.other()).await {
-            *path() = PathState::MissingUntil(now + PATH_INTERVAL);
-            return unsupported(signal);
+        if let Reply::Refused(status, _) = reply
+            && before != PathState::Present
+            && self.accepts(signal.other()).await
+            // A single denial can come from a gateway that is starting.
+            && (status == StatusCode::NOT_FOUND || !self.accepts(signal).await)
+        {
+            *path() = PathState::MissingUntil(now + PATH_INTERVAL, status);
+            return unsupported(signal, status);
         }
         reply
     }
 
     /// Returns whether the endpoint has the path of a signal.
     async fn accepts(&self, signal: Signal) -> bool {
-        self.export(signal, Vec::new()).await.is_ok_and(|reply| !matches!(reply, Reply::NotFound(_) | Reply::Failed(_)))
+        self.export(signal, Vec::new()).await.is_ok_and(|reply| !matches!(reply, Reply::Refused(..) | Reply::Failed(_)))
     }
 
     /// Returns the outcome of each of the `items` in a request.
@@ -124,7 +131,7 @@ impl OtlpSink {
                 Outcome::Accepted(None)
             }
             Reply::TooLarge(reason) | Reply::Rejected(reason) => Outcome::Rejected(reason),
-            Reply::NotFound(error) | Reply::Failed(error) => Outcome::Failed(error),
+            Reply::Refused(_, error) | Reply::Failed(error) => Outcome::Failed(error),
         }
     }
 
@@ -178,7 +185,7 @@ impl Sink for OtlpSink {
     /// Sends an empty request for each signal. Many services support only one of them.
     async fn probe(&self) -> Result<Probe, SinkError> {
         let mut probe = Probe::new();
-        let mut missing = 0;
+        let mut refusals = Vec::new();
         for signal in Signal::ALL {
             let name = signal.name();
             probe = match self.export(signal, Vec::new()).await? {
@@ -186,14 +193,20 @@ impl Sink for OtlpSink {
                 Reply::TooLarge(_) | Reply::Rejected(_) => {
                     probe.with_unproven(format!("the endpoint accepts {name}: it rejects an empty request"))
                 }
-                Reply::NotFound(_) => {
-                    missing += 1;
-                    probe.with_unproven(format!("the endpoint accepts {name}: it has no path {}", signal.path()))
+                Reply::Refused(status, error) => {
+                    refusals.push((status, error));
+                    probe.with_unproven(format!(
+                        "the endpoint accepts {name}: it returns {status} for {}",
+                        signal.path()
+                    ))
                 }
                 Reply::Failed(error) => return Err(error),
             };
         }
-        if missing == Signal::ALL.len() {
+        if refusals.len() == Signal::ALL.len() {
+            if let Some((_, error)) = refusals.into_iter().find(|(status, _)| *status != StatusCode::NOT_FOUND) {
+                return Err(error);
+            }
             let context = "the OTLP endpoint returned 404 Not Found for /v1/logs and /v1/metrics; check `endpoint`";
             return Err(SinkError::new(SinkErrorKind::Misconfigured, context));
         }

@@ -80,10 +80,18 @@ async fn a_failure_of_metrics_does_not_repeat_the_logs() {
 
 #[tokio::test]
 async fn endpoint_without_logs_still_gets_the_metrics() {
-    let events = vec![sample::event(EventKind::Issue, 1), sample::event(EventKind::Metric, 1)];
-    let outcomes = outcomes(events, [Fault::status(404)]).await;
-    let [Outcome::Rejected(reason), Outcome::Accepted(_)] = &outcomes[..] else { panic!("{outcomes:?}") };
-    assert!(reason.to_string().contains("set `source = [\"metrics\"]`"), "{reason}");
+    for status in [401, 403, 404, 405] {
+        let events = vec![sample::event(EventKind::Issue, 1), sample::event(EventKind::Metric, 1)];
+        let repeated = (status != 404).then(|| Fault::status(status));
+        let outcomes = outcomes(events, [Fault::status(status), Fault::None].into_iter().chain(repeated)).await;
+        let [Outcome::Rejected(reason), Outcome::Accepted(_)] = &outcomes[..] else { panic!("{status}: {outcomes:?}") };
+        assert!(reason.to_string().contains("set `source = [\"metrics\"]`"), "{reason}");
+    }
+}
+
+#[tokio::test]
+async fn single_denial_is_retried() {
+    assert!(matches!(outcomes(lines(1), [Fault::status(403)]).await[..], [Outcome::Failed(_)]));
 }
 
 #[tokio::test]
