@@ -21,7 +21,7 @@ const QUEUE_DELAY_MS: u64 = 60_000;
 /// How long before a machine falls silent its replacement may start, in milliseconds. An upgrade adds the new machine first.
 const OVERLAP_MS: i64 = 3_600_000;
 /// Machines that run together and have joined within this time belong to one installation, in milliseconds.
-const INSTALLATION_MS: i64 = 3_600_000;
+const INSTALLATION_MS: i64 = 600_000;
 /// How long a machine with a replacement may take to report again, in milliseconds. It may only be restarting.
 const RETURN_MS: u64 = 120_000;
 /// The part of the issue. It distinguishes the issue from that of another source for the same node.

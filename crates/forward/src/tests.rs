@@ -386,6 +386,7 @@ async fn new_machine_replaces_one_that_has_fallen_silent() {
     for (nodes, missing) in [
         (&[("old", 0..5), ("new", 30..240)][..], &[][..]),
         (&[("old", 0..100), ("new", 90..240)], &[]),
+        (&[("old", 0..30), ("second-upgrade", 25..240)], &[]),
         (&[("old", 0..30), ("installed-with-it", 1..240)], &["old"]),
         (&[("old", 0..200), ("added-long-before", 90..240)], &["old"]),
         (&[("a", 0..5), ("b", 0..5), ("new", 30..240)], &["b"]),
