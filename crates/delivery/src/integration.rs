@@ -109,6 +109,20 @@ impl Integration {
         self.has_other_address(address_hash) || self.subscription.tenant().is_some_and(|own| Some(own) != tenant)
     }
 
+    /// Returns whether it shares neither credentials nor a cluster with a former integration. One change alone is routine.
+    #[doc(hidden)]
+    pub fn has_other_owner<'a>(
+        &self,
+        credential_hash: Option<u32>,
+        clusters: impl IntoIterator<Item = &'a Name>,
+    ) -> bool {
+        let own: Vec<&Name> = self.subscription.clusters().collect();
+        let mut former = clusters.into_iter().peekable();
+        // No cluster means all clusters.
+        let is_disjoint = !own.is_empty() && former.peek().is_some() && former.all(|cluster| !own.contains(&cluster));
+        is_disjoint && self.profile().credential_hash().zip(credential_hash).is_some_and(|(own, other)| own != other)
+    }
+
     /// Sets a function that describes how urgently the service treats an issue, such as its priority.
     #[doc(hidden)]
     pub fn with_urgency(mut self, urgency: impl Fn(&IssueEvent) -> String + Send + Sync + 'static) -> Self {
@@ -130,6 +144,12 @@ impl Integration {
     #[doc(hidden)]
     pub fn profile(&self) -> &Profile {
         self.saved_profile.as_deref().unwrap_or_else(|| self.sink.profile())
+    }
+
+    /// Returns whether a person must learn that it is unavailable: it sends alerts to people, or it lacks a setting.
+    #[doc(hidden)]
+    pub fn needs_failure_report(&self) -> bool {
+        self.alerts_people() || self.failure.is_some()
     }
 
     /// Returns whether it sends alerts to people.

@@ -10,6 +10,7 @@ use tidegate_event::{
 
 use crate::cluster::{derive_state, samples};
 use crate::figure::duration;
+use crate::internal::waiting_to_close;
 use crate::resources::{Resources, State as _, Tracked};
 use crate::sequence::Span;
 use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
@@ -189,9 +190,16 @@ impl ClusterConsensus {
                     let is_held = assessed.is_converging && opening.may_converge;
                     (is_open && !is_held).then_some(Condition::Met(details))
                 }
-                Verdict::Good(cause) => self
-                    .add_good(&subject, at, timing)
-                    .then(|| Condition::Cleared { cause, evidence: check.evidence() }),
+                Verdict::Good(cause) if self.add_good(&subject, at, timing) => {
+                    Some(Condition::Cleared { cause, evidence: check.evidence() })
+                }
+                Verdict::Good(cause) => {
+                    // The default wait lasts seconds, and is not worth an update.
+                    if self.settings.close_rounds > 1 && self.subjects.get(&subject).is_some_and(Tracked::is_open) {
+                        findings.push(waiting_to_close(self.key(subject, check), &cause, at));
+                    }
+                    continue;
+                }
             };
             findings.extend(condition.map(|condition| Finding::new(self.key(subject, check), condition, at)));
         }

@@ -1,8 +1,9 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-use tidegate_event::{ClusterState, ClusterViews, IssueEvent, Origin, Stability};
+use chrono::{DateTime, Utc};
+use tidegate_event::internal::set_within_limit;
+use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
-use crate::ConsensusCheck;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};
@@ -14,12 +15,14 @@ use crate::ledger::content::GONE;
 pub use crate::ledger::content::UNSTABLE;
 pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
+pub use crate::pod::writer;
 pub use crate::sequence::{Sequence, Span};
 pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
 pub use crate::variation::{Variation, issue_resources};
+use crate::{Condition, ConsensusCheck, Finding};
 
 /// Returns the stability of an event that was saved without one. Earlier versions recorded it only at the end of the cause.
 pub fn former_stability(issue: &IssueEvent) -> Stability {
@@ -28,6 +31,12 @@ pub fn former_stability(issue: &IssueEvent) -> Stability {
         Origin::Own if issue.cause.ends_with(UNSTABLE) => Stability::Unstable,
         _ => Stability::Steady,
     }
+}
+
+/// Returns the finding for an issue whose problem has ended, while its detector waits before the close. It opens nothing.
+pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Finding {
+    set_within_limit(&mut key, true);
+    Finding::new(key, Condition::Unknown { why: format!("{cause} The issue closes if that lasts.") }, at)
 }
 
 /// Checks one gossip round whose state is known.

@@ -275,7 +275,9 @@ impl Ledger {
             }
             Condition::Unknown { why } => {
                 let entry = self.open.get(&key).filter(|entry| entry.gone.is_none())?;
-                self.update(&key, Content::stale(entry, why), false, at)
+                let content =
+                    if saved(&key).within_limit { Content::recovered(entry, why) } else { Content::stale(entry, why) };
+                self.update(&key, content, false, at)
             }
             Condition::Cleared { cause, evidence } => {
                 let entry = self.open.get_mut(&key)?;

@@ -52,7 +52,7 @@ pub(crate) fn is_pod_at(node: &str, address: &str) -> bool {
 }
 
 /// Returns the node that wrote a line: its pod, if the source has no node or names only the machine.
-pub(crate) fn writer(record: &LogRecord) -> Cow<'_, Resource> {
+pub fn writer(record: &LogRecord) -> Cow<'_, Resource> {
     let node = record.resource.node.as_deref().unwrap_or_default();
     let pod = || {
         let (name, namespace) = record.fields.get(POD_FIELD).zip(record.fields.get(NAMESPACE_FIELD))?;

@@ -117,6 +117,10 @@ impl<T: State> Resources<T> {
         self.tracker.is_empty()
     }
 
+    pub(crate) fn states(&self) -> impl Iterator<Item = (&Resource, &T)> {
+        self.tracker.iter().map(|(resource, tracked)| (resource, &tracked.state))
+    }
+
     /// Returns the resources with the same cluster as `resource`, sorted.
     pub(crate) fn of_cluster(&self, resource: &Resource) -> Vec<&Resource> {
         self.tracker.of_cluster(resource)

@@ -2,11 +2,12 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, LogRecord, Resource, Sample, Severity, Signal};
+use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
 use crate::figure::{capitalized, duration};
+use crate::internal::waiting_to_close;
 use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
@@ -188,6 +189,13 @@ impl Stalled {
         let condition = match verdict {
             None | Some(Verdict::Same) => return,
             Some(Verdict::Met(stall)) => Condition::Met(self.details(&resource, stall, sample)),
+            Some(Verdict::Settling(cause)) => {
+                return findings.push(waiting_to_close(
+                    IssueKey::new(self.kind(), resource.into_owned()),
+                    cause,
+                    sample.at,
+                ));
+            }
             Some(Verdict::Recovered(cause)) if is_in_incident => Condition::cleared([cause, services::OTHERS].concat()),
             Some(Verdict::Recovered(cause)) => Condition::cleared(cause),
         };
@@ -297,6 +305,10 @@ impl Detector for Stalled {
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
         let Some((of_consumers, of_subsystem)) = saved.split_once('\n') else { return };
         self.consumers.restore_progress("", of_consumers, pause);
+        // Otherwise the first stream of a stopped service would open its issue alone.
+        for (resource, _) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
+            self.services.update(resource, true);
+        }
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.restore_progress(of_subsystem, pause);
         }

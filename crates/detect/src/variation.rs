@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 
-use tidegate_event::{Resource, Sample};
+use tidegate_event::{IssueKey, Resource, Sample};
 
 use crate::list::{CONNECTOR, PROJECTION, QUEUE, SUBSCRIPTION};
 use crate::scope::Scope;
@@ -13,6 +13,9 @@ use crate::scope::Scope;
 pub trait Variation: Debug + Send + Sync + RefUnwindSafe {
     /// Returns whether an issue can open for the resource, or for something in it.
     fn is_enabled(&self, resource: &Resource) -> bool;
+
+    /// Returns whether an override turns the detector off for an issue.
+    fn is_turned_off(&self, issue: &IssueKey) -> bool;
 
     /// Returns the threshold; `None` if the detector is turned off there.
     fn threshold(&self, resource: &Resource) -> Option<f64>;

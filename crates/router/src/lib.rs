@@ -124,3 +124,7 @@ pub use tidegate_detect::kinds::ConsumerStatus;
 pub use tidegate_detect::{
     BlindSpot, Coverage, CoverageLine, CoverageState, PendingIssue, RuleStatus, SeriesState, SeriesStatus,
 };
+
+/// How long a secret may be missing after the start without an issue. A sidecar may still be writing it.
+#[doc(hidden)]
+pub const SECRET_DELAY: std::time::Duration = std::time::Duration::from_secs(20);

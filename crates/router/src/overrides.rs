@@ -19,7 +19,7 @@ use crate::Selector;
 
 /// The start of saved progress with several detectors.
 const PROGRESS_PREFIX: &str = "overrides ";
-const TURNED_OFF: &str = "The detector is turned off for this resource.";
+pub(crate) const TURNED_OFF: &str = "The detector is turned off for this resource.";
 
 /// A detector whose settings depend on the [labels](IssueEvent::label_view) of an issue, without its severity. The first
 /// override that matches applies.

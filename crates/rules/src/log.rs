@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::Tracker;
+use tidegate_detect::internal::{Tracker, writer};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, RuleStatus};
 use tidegate_event::internal::LOGS_READABLE;
 use tidegate_event::{Event, IssueEvent, Labels, LogRecord, Name, Resource, Signal};
@@ -94,7 +94,11 @@ impl LogRule {
         if now.is_some_and(|now| settings.is_too_old(record.at, now)) {
             return;
         }
-        let quote = self.filter.quote(record);
+        let mut quote = self.filter.quote(record);
+        // The issue belongs to the machine, which can run several pods.
+        if let Some(pod) = writer(record).node.as_ref().filter(|pod| record.resource.node.as_ref() != Some(pod)) {
+            quote = format!("[pod {pod}] {quote}");
+        }
         self.nodes.update(resource, |node| {
             node.add(record, quote, now, settings);
             // The source may save its position before the next tick, so the issue must open now.

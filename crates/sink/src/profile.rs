@@ -30,6 +30,7 @@ pub struct Profile {
     is_destination_known: bool,
     is_log_service: bool,
     address_hash: Option<u32>,
+    credential_hash: Option<u32>,
     kinds: EventKinds,
     batch: usize,
     batch_bytes: usize,
@@ -68,6 +69,7 @@ impl Profile {
             is_destination_known: true,
             is_log_service: false,
             address_hash: None,
+            credential_hash: None,
             kinds: EventKinds::ALL,
             batch: 1,
             batch_bytes: 1024 * 1024,
@@ -141,6 +143,24 @@ impl Profile {
     /// Returns the hash of the [secret address](Self::with_secret_address); `None` if there is none, or it was unreadable.
     pub fn address_hash(&self) -> Option<u32> {
         self.address_hash
+    }
+
+    /// Declares the secrets that identify the sender, such as a token, and reads them.
+    ///
+    /// An integration with other values and other clusters belongs to another team, and inherits no alerts. The state has 16
+    /// bits of the hash of each.
+    pub fn with_credentials<'a>(mut self, secrets: impl IntoIterator<Item = &'a Secret>) -> Self {
+        let texts: Option<Vec<_>> = secrets.into_iter().map(|secret| secret.reveal().ok()).collect();
+        let hash = |hash: u32, text: &str| {
+            hash.rotate_left(1) ^ u32::from(DeliveryId::new("credential", text).as_uuid().as_fields().1)
+        };
+        self.credential_hash = texts.map(|texts| texts.iter().fold(0, |all, text| hash(all, text)));
+        self
+    }
+
+    /// Returns the hash of the [credentials](Self::with_credentials); `None` if there are none, or one was unreadable.
+    pub fn credential_hash(&self) -> Option<u32> {
+        self.credential_hash
     }
 
     /// Sets the accepted kinds of events.

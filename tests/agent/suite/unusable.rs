@@ -218,3 +218,17 @@ async fn heartbeat_stops_if_only_the_console_reports_a_missing_secret() {
         .await;
     agent.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notification_integration_without_its_secret_pages_after_the_time_for_a_sidecar() {
+    let pager = receiver().await;
+    let teams = "[[integration]]\nname = 'deploys'\nsink = 'teams'\nsource = 'notifications'\nwebhook_url = { file = 'lost' }\n";
+    let site = Site::new(&format!("{SOURCE}{CONSOLE}{teams}{}min_severity = 'critical'\n", webhook(&pager)));
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "First" })]).await;
+    wait_until("the first alert", || agent.output().contains("First")).await;
+    assert!(!agent.output().contains("cannot use the setting"), "{}", agent.output());
+    assert_contains(&wait_for(&pager, "issue.opened", "sink-unavailable").await, &["deploys"]);
+    wait_until("the setting", || agent.output().contains("cannot use the setting")).await;
+    agent.stop().await;
+}

@@ -22,7 +22,7 @@ pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent, start: D
     let due = integration.select(issue).ok()?.escalates_from(start)?;
     match issue.acknowledgement() {
         Some(_) => Some(Hold::Acknowledged),
-        None if issue.is_recovered() => Some(Hold::Recovering),
+        None if issue.waits_to_close() => Some(Hold::Recovering),
         None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
     }
 }

@@ -104,8 +104,8 @@ impl Heartbeat {
         let for_people = || integrations.iter().filter(|one| one.alerts_people());
         let mut failures = snapshot.issues.iter().filter(|issue| **issue.key.kind() == *SINK_UNAVAILABLE);
         failures.find_map(|issue| {
-            let name =
-                for_people().map(Integration::name).find(|name| issue.key.resource().part.as_ref() == Some(name))?;
+            let mut names = integrations.iter().filter(|one| one.needs_failure_report()).map(Integration::name);
+            let name = names.find(|name| issue.key.resource().part.as_ref() == Some(name))?;
             let is_reported = issue.acknowledgement().is_some()
                 || for_people().any(|other| is_working(other.name()) && other.select(issue).is_ok());
             (!is_working(name) && !is_reported).then(|| {

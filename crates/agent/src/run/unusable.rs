@@ -10,7 +10,7 @@ use tidegate::config::UnreadableSetting;
 use tidegate::detect::IssueDetails;
 use tidegate::event::internal::SETTING_UNUSABLE;
 use tidegate::event::{IssueKey, Resource, Severity};
-use tidegate::router::Handle;
+use tidegate::router::{Handle, SECRET_DELAY};
 use tidegate::status::Tls;
 use tokio::time::sleep;
 
@@ -55,6 +55,11 @@ impl Unusable {
         }
     }
 
+    /// Returns whether it is the secret of an integration, whose events wait meanwhile.
+    fn may_be_late(&self) -> bool {
+        matches!(self, Self::Unreadable(setting) if setting.is_secret() && setting.section.starts_with("integration"))
+    }
+
     fn remedy(&self) -> &'static str {
         match self {
             Self::Unreadable(_) => "Restore the file, or set the variable and restart the agent.",
@@ -95,6 +100,9 @@ pub(crate) async fn recovery(settings: &[Unusable], interval: Duration) {
 pub(crate) async fn report<T>(settings: &[Unusable], handle: &Handle) -> T {
     for setting in settings {
         tracing::warn!(setting = setting.name(), cause = setting.cause(), "running without an unusable setting");
+    }
+    if !settings.is_empty() && settings.iter().all(Unusable::may_be_late) {
+        sleep(SECRET_DELAY).await;
     }
     let key = IssueKey::new(SETTING_UNUSABLE, Resource::new());
     // This fails only if the router has ended, or if a rule has the name of the kind.

@@ -18,6 +18,9 @@ pub(crate) struct LaneRecord {
     /// With another one, the lane sends the open issues again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) address_hash: Option<u32>,
+    /// With another one and other clusters, the integration belongs to another team.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) credential_hash: Option<u32>,
     /// When the lane started with this destination, or with this bulk log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) started_at: Option<DateTime<Utc>>,
@@ -58,12 +61,25 @@ impl Record for LaneRecord {
 
 impl LaneRecord {
     pub(crate) fn new(position: Position, destination: Name) -> Self {
-        Self { position, destination, address_hash: None, started_at: None, rewound: None, log: None, scope: None }
+        Self {
+            position,
+            destination,
+            address_hash: None,
+            credential_hash: None,
+            started_at: None,
+            rewound: None,
+            log: None,
+            scope: None,
+        }
     }
 
-    /// Returns whether an integration has another secret address, or has got a tenant or another one.
+    /// Returns whether an integration has another secret address or owner, or has got a tenant or another one.
     pub(crate) fn may_be_other_team(&self, integration: &Integration) -> bool {
         integration.may_be_other_team(self.address_hash, self.scope.as_ref().and_then(|scope| scope.tenant.as_ref()))
+            || self
+                .scope
+                .as_ref()
+                .is_some_and(|scope| integration.has_other_owner(self.credential_hash, &scope.clusters))
     }
 
     /// Returns whether an integration at its destination has the same scope, or the same secret address and a cluster in common.

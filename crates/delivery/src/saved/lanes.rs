@@ -87,6 +87,7 @@ impl SavedLanes {
         let scope = || Some(Scope::of(integration.subscription()));
         let new = || LaneRecord {
             address_hash,
+            credential_hash: profile.credential_hash(),
             scope: scope(),
             ..LaneRecord::new(Position::START, profile.destination().clone())
         };
@@ -129,8 +130,10 @@ impl SavedLanes {
                 tracing::info!(integration = %name, "the key or URL has changed; sending the open issues again");
                 alerts.repeat_open(events, now);
             }
-            let record = LaneRecord { address_hash: address_hash.or(saved.address_hash), ..saved };
-            if is_changing || has_new_address {
+            let credential_hash = profile.credential_hash().or(saved.credential_hash);
+            let has_new_credentials = credential_hash != saved.credential_hash;
+            let record = LaneRecord { address_hash: address_hash.or(saved.address_hash), credential_hash, ..saved };
+            if is_changing || has_new_address || has_new_credentials {
                 changes.push(record.put(alerts_key(name)));
                 alerts.outbox.save_all();
             }

@@ -61,6 +61,14 @@ impl Content {
         Self { summary, stale: false, ..latest }
     }
 
+    /// Returns the latest content of an issue whose detector [waits before the close](crate::internal::waiting_to_close).
+    pub(super) fn recovered(entry: &Entry, cause: String) -> Self {
+        let mut latest = Self::latest(entry).with_cause(cause, "");
+        latest.saved.within_limit = true;
+        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("{RECOVERED}{title}"));
+        Self { summary, stale: false, ..latest }
+    }
+
     /// Returns the latest content, marked as stale.
     pub(super) fn stale(entry: &Entry, why: String) -> Self {
         let latest = Self::latest(entry).with_cause(why, "");

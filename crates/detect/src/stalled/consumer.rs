@@ -31,7 +31,7 @@ pub(super) struct Consumer {
     #[serde(skip)]
     pub(super) pending: Option<(String, Severity)>,
     /// Whether the consumer of a subscription has stopped; `None` before the first round, and for a projection.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(super) has_stopped: Option<bool>,
 }
 
@@ -49,6 +49,8 @@ pub(super) enum Verdict {
     Same,
     /// The issue is open.
     Met(Stall),
+    /// The issue closes if this cause lasts.
+    Settling(&'static str),
     /// The issue closes, with this cause.
     Recovered(&'static str),
 }
@@ -144,6 +146,7 @@ impl Tracked<Consumer> {
         match verdict {
             Verdict::Met(_) if !is_open => self.open(at),
             Verdict::Met(_) if !is_new => return Verdict::Same,
+            Verdict::Settling(_) => self.state.must_report = true,
             Verdict::Recovered(_) => self.close(),
             Verdict::Met(_) | Verdict::Same => {}
         }

@@ -121,6 +121,8 @@ impl Projection {
         } else if self.recovery.extend(at, Span { count: 1, milliseconds }) {
             *self = Self::default();
             return Verdict::Recovered(cause);
+        } else {
+            return Verdict::Settling(cause);
         }
         Verdict::Same
     }

@@ -86,7 +86,8 @@ fn stalled_projection_opens_after_ten_minutes_and_closes_with_progress() {
         1
     );
     let closed = projection(&mut detector, (22..25).map(|minute| Projection(minute, 1.0, 0.9, minute as f64)));
-    assert_eq!(closed.iter().map(cause).collect::<Vec<_>>(), ["The projection makes progress again."]);
+    assert_eq!(verdicts(&closed), ["1380 recovered", "1440 cleared"]);
+    assert_eq!(cause(&closed[1]), "The projection makes progress again.");
 }
 
 #[test]
@@ -94,7 +95,8 @@ fn stalled_projection_closes_when_it_is_stopped() {
     let mut detector = projection_detector();
     projection(&mut detector, (0..12).map(|minute| Projection(minute, 1.0, 0.5, 1.0)));
     let closed = projection(&mut detector, (12..15).map(|minute| Projection(minute, 0.0, 0.5, 1.0)));
-    assert_eq!(closed.iter().map(cause).collect::<Vec<_>>(), ["The projection is no longer running."]);
+    assert_eq!(verdicts(&closed), ["780 recovered", "840 cleared"]);
+    assert_eq!(cause(&closed[1]), "The projection is no longer running.");
 }
 
 #[test]

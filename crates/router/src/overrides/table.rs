@@ -79,6 +79,10 @@ impl Variation for Table {
         self.rows.iter().find(applies).is_some_and(|row| row.is_enabled)
     }
 
+    fn is_turned_off(&self, issue: &IssueKey) -> bool {
+        !self.rows[self.row_of(issue)].is_enabled
+    }
+
     fn threshold(&self, resource: &Resource) -> Option<f64> {
         self.rows[self.row_at(resource)].threshold
     }

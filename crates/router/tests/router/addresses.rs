@@ -2,7 +2,7 @@
 
 use tidegate_base::Secret;
 use tidegate_event::Resource;
-use tidegate_router::{MuteMatcher, Route, RouteSettings};
+use tidegate_router::{Integration, MuteMatcher, Route, RouteSettings};
 use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::alert_groups::grouped;
@@ -10,7 +10,7 @@ use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::paging::mute;
 use crate::pipeline::routed;
-use crate::world::{World, integration, resource, run, wait};
+use crate::world::{World, integration, issues_and_notifications, resource, run, wait};
 
 /// Returns a sink that cannot edit. Without a key, it has no address, as in earlier versions.
 fn sink(key: &str) -> MockSink {
@@ -36,6 +36,32 @@ async fn only_another_address_receives_the_open_issues_again() {
         wait(10).await;
         assert_eq!(sink.accepted(), vec!["level a open"; count], "{name} {key}");
         router.crash().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_credentials_with_other_clusters_inherit_no_alert() {
+    for (token, cluster, inherits) in [("b", "billing", false), ("a", "billing", true), ("b", "orders", true)] {
+        for restarts in [false, true] {
+            let world = World::new();
+            let team = |token: &str, cluster: &str| {
+                let sink = MockSink::with(Profile::new("hook").with_credentials([&Secret::literal(token)]));
+                (Integration::new("team", sink.clone(), issues_and_notifications().with_clusters([cluster])), sink)
+            };
+            let mut router = run(world.router().with_integration(team("a", "orders").0)).await;
+            router.publish(world.level("a", 0.9)).await;
+            wait(1).await;
+            let (integration, sink) = team(token, cluster);
+            if restarts {
+                router.stop().await;
+                router = run(world.router().with_integration(integration)).await;
+            } else {
+                router.handle.replace(integration).await.expect("replaced");
+            }
+            router.publish(world.level("a", 0.1)).await;
+            wait(10).await;
+            assert_eq!(sink.accepted(), vec!["level a closed"; inherits.into()], "{token} {cluster} {restarts}");
+        }
     }
 }
 

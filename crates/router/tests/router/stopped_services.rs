@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
+use chrono::TimeDelta;
 use tidegate_detect::Stalled;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, Sample};
-use tidegate_router::{Integration, Route, RouteSettings, Selector};
+use tidegate_router::{Integration, MuteMatcher, MuteSchedule, MuteWindow, Overrides, Route, RouteSettings, Selector};
 
 use crate::mock_sink::MockSink;
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
@@ -74,6 +75,37 @@ async fn first_message_lists_all_streams_and_a_crash_adds_none() {
     assert_eq!(streams(&ops), ["c"]);
     let first = alerts(&ops).remove(0);
     assert!(first.summary.ends_with("also on 2 other streams") && first.cause.contains("streams a, b."), "{first:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn reload_with_a_shorter_time_still_notifies_once() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let outages = ["a", "b", "c"].map(|stream| ("shop", stream, 1..99));
+    for (minutes, open_after) in [(0..8, 10), (8..12, 2)] {
+        let detector = Stalled::subscription().with_open_after(Duration::from_mins(open_after)).build().expect("valid");
+        let router = run(world.router().with_detector(detector).with_integration(integration("ops", &ops))).await;
+        play(&world, &router, minutes, &outages).await;
+        router.stop().await;
+    }
+    assert_eq!(streams(&ops), ["a"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn override_that_replaces_a_mute_opens_no_alert() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let detector = || Stalled::subscription().build().expect("valid");
+    let builder = || world.router().with_integration(integration("ops", &ops));
+    let always = MuteSchedule::once(world.now(), world.now() + TimeDelta::days(1));
+    let window = MuteWindow::new("shop", MuteMatcher::new().with_kind("subscription-stalled"), always);
+    let router = run(builder().with_detector(detector()).with_mute_windows([window])).await;
+    play(&world, &router, 0..13, &[("shop", "a", 1..99)]).await;
+    assert_eq!(router.handle.snapshot().await.expect("running").issues.len(), 1);
+    assert_eq!(alerts(&ops), []);
+    router.stop().await;
+    let ignored = Selector::new("subscription=shop".parse().expect("valid"));
+    let _router = run(builder().with_detector(Overrides::new(detector()).without(ignored))).await;
+    wait(60).await;
+    assert!(alerts(&ops).iter().all(IssueEvent::is_closed), "{:?}", alerts(&ops));
 }
 
 #[tokio::test(start_paused = true)]

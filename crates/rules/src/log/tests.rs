@@ -427,3 +427,11 @@ fn reports_a_field_that_lines_no_longer_have() {
         assert_eq!(run.rule.blind_spot().is_some(), minute > 71, "{minute}");
     }
 }
+
+#[test]
+fn quote_from_a_container_log_names_its_pod() {
+    let mut run = Run::new(payments());
+    let pod: Fields = [("k8s.pod.name", "db-2"), ("k8s.namespace.name", "shop")].into_iter().collect();
+    run.send(LogRecord::new(node("worker-1"), "payment 7 failed", at(0)).with_fields(pod));
+    assert!(run.details().cause.ends_with("\"[pod shop/db-2] payment 7 failed\"."), "{}", run.details().cause);
+}

@@ -279,7 +279,13 @@ impl Series {
             self.issue = Some(Box::new(Issue::new(began)));
         }
         let can_rise = open.is_above || self.ratio().is_some();
-        let Some(issue) = self.issue.as_mut().filter(|_| !value.number.is_nan()) else { return };
+        let Some(issue) = self.issue.as_mut() else { return };
+        if value.number.is_nan() {
+            if is_met && !std::mem::replace(&mut issue.is_normal, true) {
+                findings.push(settings.without_traffic(self, at));
+            }
+            return;
+        }
         let is_beyond = settings.is_critical(value.number);
         let is_critical = if value.is_partial { issue.is_critical || (can_rise && is_beyond) } else { is_beyond };
         let is_normal = settings.is_normal(value);

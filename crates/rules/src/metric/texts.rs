@@ -1,6 +1,7 @@
 //! The findings of a rule, with their texts. Times are in milliseconds.
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::waiting_to_close;
 use tidegate_detect::{Condition, Finding, IssueDetails, Ledger};
 use tidegate_event::internal::set_within_limit;
 use tidegate_event::{Labels, Reading, Resource, Sample, Severity, figure};
@@ -117,6 +118,11 @@ impl Settings {
     /// Returns whether an issue with this value only waits to close.
     pub(super) fn is_normal(&self, value: Value) -> bool {
         !value.is_partial && matches!(self.trigger, Trigger::Limit { close, .. } if close.is_met(value.number))
+    }
+
+    pub(super) fn without_traffic(&self, series: &Series, at: i64) -> Finding {
+        let key = self.finding(series.resource(), &series.labels, Condition::cleared(""), at).key;
+        waiting_to_close(key, "The ratio has no value, as when both sides are 0.", date(at))
     }
 
     pub(super) fn cleared(&self, series: &Series, value: Value, at: i64) -> Finding {

@@ -89,6 +89,8 @@ impl WebhookConfig {
         }
         let format = options.format.build()?;
         let profile = Profile::new(address::destination(&uri))
+            // The query of the URL can be a key too.
+            .with_credentials(options.headers.secrets().chain(&self.secret).chain([&Secret::literal(url.as_str())]))
             .with_batch(batch)
             .with_batch_bytes(bytes)
             .with_separate_requests()

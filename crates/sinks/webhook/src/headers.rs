@@ -45,6 +45,10 @@ enum Credentials {
 }
 
 impl HeadersConfig {
+    pub(crate) fn secrets(&self) -> impl Iterator<Item = &Secret> {
+        [&self.bearer_token, &self.authorization, &self.password].into_iter().flatten().chain(self.headers.values())
+    }
+
     pub(crate) fn build(self) -> Result<Headers, SettingError> {
         let custom = custom_headers(self.headers)?;
         if self.password.is_some() && self.username.is_none() {

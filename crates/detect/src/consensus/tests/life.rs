@@ -150,7 +150,11 @@ fn settings_change_the_rounds_severity_and_remedy() {
     let first = observe(&mut detector, &round(36, Some(3), broken()));
     let details = details(&first[0]);
     assert_eq!((details.severity, &*details.remedy), (Severity::Warning, "Look."));
-    assert_eq!(play(&mut detector, vec![Clean(66), Bad(96), Clean(126)]), ["96 met"], "counts again");
+    assert_eq!(
+        play(&mut detector, vec![Clean(66), Bad(96), Clean(126)]),
+        ["66 recovered", "96 met", "126 recovered"],
+        "counts again"
+    );
     assert_eq!(play(&mut detector, vec![Clean(156)]), ["156 cleared"]);
 }
 

@@ -29,9 +29,10 @@ fn projection_at_100_percent_stays_open_after_its_restart_until_it_passes_its_po
     play(&mut detector, 0..14, |minute| at_the_end(9.0, minute % 4.0 > 0.0 && minute % 4.0 < 2.0));
     let mut findings = play(&mut detector, 14..15, |_| [("projection_running", 0.0)]);
     findings.extend(play(&mut detector, 15..30, |_| at_the_end(9.0, false)));
-    assert!(verdicts(&findings).iter().all(|verdict| verdict.ends_with("met")), "{findings:?}");
+    assert!(verdicts(&findings).iter().all(|verdict| !verdict.ends_with("cleared")), "{findings:?}");
+    assert!(verdicts(&findings).last().is_some_and(|verdict| verdict.ends_with("met")), "{findings:?}");
     let moved = play(&mut detector, 30..34, |_| at_the_end(12_900.0, false));
-    assert_eq!(verdicts(&moved), ["1920 cleared"]);
+    assert_eq!(verdicts(&moved), ["1860 recovered", "1920 cleared"]);
 }
 
 #[test]

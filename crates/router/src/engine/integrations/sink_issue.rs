@@ -6,10 +6,7 @@ use tidegate_event::internal::{TENANT_LABEL, with_source_labels};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 
 use super::state::IntegrationState;
-use crate::{Health, SINK_UNAVAILABLE};
-
-/// How long a secret may be missing after the start without an issue. A sidecar may still be writing it.
-const SECRET_DELAY: TimeDelta = TimeDelta::seconds(20);
+use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
 
 /// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.
 pub(super) fn severity<'a>(
@@ -17,7 +14,9 @@ pub(super) fn severity<'a>(
     all: impl Iterator<Item = &'a IntegrationState>,
     now: DateTime<Utc>,
 ) -> Severity {
-    if !state.integration.alerts_people() || matches!(state.gate.health(), Health::Working | Health::Failing { .. }) {
+    if !state.integration.needs_failure_report()
+        || matches!(state.gate.health(), Health::Working | Health::Failing { .. })
+    {
         return Severity::Error;
     }
     let others: Vec<_> =
@@ -41,7 +40,7 @@ pub(super) fn check(
     let name = state.integration.name();
     let health = state.gate.health();
     let is_starting = state.integration.failure().is_some()
-        && matches!(health, Health::Paused { since, .. } if now - since < SECRET_DELAY);
+        && matches!(health, Health::Paused { since, .. } if now < since + SECRET_DELAY);
     let is_unavailable = state.gate.is_unavailable(now) && !is_starting;
     let has_worked = state.has_accepted || state.is_idle();
     let works_again = health == Health::Working && has_worked;

@@ -36,6 +36,13 @@ impl Detectors {
         self.readers.require(metric)
     }
 
+    /// Returns whether an override turns off the detector of an issue.
+    pub(super) fn is_turned_off(&self, issue: &IssueKey) -> bool {
+        let of_kind = self.list.iter().filter(|detector| detector.kind() == &**issue.kind());
+        let mut variations = of_kind.map(|detector| detector.variation()).peekable();
+        variations.peek().is_some() && variations.all(|one| one.is_some_and(|one| one.is_turned_off(issue)))
+    }
+
     /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
     /// the panics.
     pub(super) fn call(

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Evidence, Record as _, SavedEvents, size};
 use tidegate_detect::ClusterRound;
+use tidegate_detect::internal::writer;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, text};
 use tidegate_store::{Change, StateStore, StoreError};
 
@@ -132,7 +133,7 @@ impl Issues {
         let Recorder { lines, listeners, recordings, .. } = &mut self.evidence;
         lines.add(event, line);
         for (episode, _, left) in
-            listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource))
+            listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource, &writer(line)))
         {
             *left -= 1;
             recordings.entry(*episode).and_modify(|recording| recording.lines.push(Arc::clone(event)));

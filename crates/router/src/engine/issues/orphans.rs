@@ -8,6 +8,7 @@ use tidegate_event::{IssueKey, Labels, Resource, Signal};
 
 use super::{Issues, plain};
 use crate::engine::effects::Effects;
+use crate::overrides::TURNED_OFF;
 use crate::{
     ALERTS_REFUSED, DETECTOR_FAILING, LISTENER_UNAVAILABLE, OWN_KINDS, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
     STORE_FAILING,
@@ -141,6 +142,7 @@ impl Issues {
                 let is_raised = self.catalog.raised.contains(kind);
                 return (!is_raised).then(|| format!("The detector {kind} is not configured any more."));
             }
+            _ if self.detectors.is_turned_off(key) => return Some(TURNED_OFF.to_owned()),
             _ => {
                 let is_lost = lost.contains(resource);
                 return is_lost.then(|| format!("The configuration does not name {resource} any more."));

@@ -32,7 +32,8 @@ fn a_ratio_without_traffic_opens_nothing_and_closes_after_its_time() {
     assert_eq!(with_successes(Run::new(failures(Limit::below(0.5))), &[(1.0, 1.0); 5]).story(), "");
     let run = Run::new(failures(Limit::above(0.1)).with_close(Limit::below(0.1).with_duration(seconds(30))));
     let run = with_successes(run, &[(0.0, 0.0), (5.0, 5.0), (5.0, 5.0), (5.0, 5.0), (5.0, 5.0)]);
-    assert_eq!(run.story(), "open 15, closed 60");
+    assert_eq!(run.story(), "open 15, open 30, closed 60");
+    assert!(run.events[1].is_recovered() && !run.events[0].is_recovered());
 }
 
 #[test]

@@ -1,8 +1,8 @@
 use std::sync::Arc;
 
 use chrono::TimeDelta;
-use tidegate_detect::{Rule, Threshold};
-use tidegate_event::{LogRecord, Resource, Sample, Signal};
+use tidegate_detect::{IssueDetails, Rule, Threshold};
+use tidegate_event::{Fields, IssueKey, LogRecord, Resource, Sample, Severity, Signal};
 use tidegate_router::Router;
 use tidegate_status::StatusPage;
 use tidegate_store::{Change, MemoryLog, MemoryState, Space, StateStore};
@@ -62,6 +62,23 @@ async fn closed_issue_has_its_evidence_after_a_restart() {
         ["is 94.0 % used", "is 91.0 % used", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
     {
         assert!(export.contains(text), "{text}: {export}");
+    }
+}
+
+#[tokio::test]
+async fn container_log_is_evidence_for_its_pod_and_its_machine() {
+    let site = start(&Arc::default()).await;
+    let in_pod = |pod: &str| {
+        let fields: Fields = [("k8s.pod.name", pod), ("k8s.namespace.name", "shop")].into_iter().collect();
+        Signal::from(LogRecord::new(node("worker-1"), format!("line of {pod}"), now()).with_fields(fields))
+    };
+    site.handle.publish([in_pod("db-0"), in_pod("db-1")]).await.expect("the router runs");
+    for (name, has_other_pod) in [("shop/db-0", false), ("worker-1", true)] {
+        let details = IssueDetails::new(Severity::Error, "It fails");
+        site.handle.raise(IssueKey::new("failing", node(name)), details).await.expect("the router runs");
+        let issues = site.wait_for(&format!("/api/v1/issues?q={name}"), |issues| issues["total"] == 1).await;
+        let path = format!("/issues/{}", issues["items"][0]["episode"].as_str().expect("an episode"));
+        assert_eq!(site.wait_for_text(&path, "line of db-0").await.contains("line of db-1"), has_other_pod);
     }
 }
 

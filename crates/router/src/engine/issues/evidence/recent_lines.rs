@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use chrono::TimeDelta;
-use tidegate_detect::internal::concerns;
+use tidegate_detect::internal::{concerns, writer};
 use tidegate_event::internal::nodes;
 use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, text};
 
@@ -31,9 +31,10 @@ struct Log {
 impl RecentLines {
     pub(super) fn add(&mut self, event: &Arc<Event>, line: &LogRecord) {
         let share = MEMORY / (self.0.len() + 1);
-        let log = match self.0.get_mut(&line.resource) {
+        let writer = writer(line);
+        let log = match self.0.get_mut(&writer) {
             Some(log) => log,
-            None => self.insert(&line.resource),
+            None => self.insert(&writer),
         };
         let mut entry = (Arc::clone(event), event.size_bytes());
         if entry.1 > LARGE {
@@ -60,7 +61,9 @@ impl RecentLines {
     pub(super) fn before(&self, issue: &IssueEvent) -> Vec<Arc<Event>> {
         let cluster = &issue.key.resource().cluster;
         let logs = self.0.range(Resource { cluster: cluster.clone(), ..Resource::new() }..);
-        let logs = logs.take_while(|(log, _)| log.cluster == *cluster).filter(|(log, _)| is_relevant(&issue.key, log));
+        let logs = logs.take_while(|(log, _)| log.cluster == *cluster);
+        let logs =
+            logs.filter(|(writer, log)| log.source().is_some_and(|source| is_relevant(&issue.key, source, writer)));
         // Each log gets an equal share, so that a talkative node does not displace the others.
         let mut lines: Vec<_> =
             logs.flat_map(|(_, log)| log.lines.iter().rev().map(|(line, _)| line).enumerate()).collect();
@@ -73,6 +76,10 @@ impl RecentLines {
 }
 
 impl Log {
+    fn source(&self) -> Option<&Resource> {
+        self.lines.back().map(|(line, _)| line.resource())
+    }
+
     fn trim(&mut self, share: usize) {
         while self.lines.len() > LINES || (self.bytes > share && self.lines.len() > 1) {
             self.bytes -= self.lines.pop_front().map_or(0, |(_, bytes)| bytes);
@@ -81,8 +88,10 @@ impl Log {
 }
 
 /// Returns whether a log is that of an issue's node. An issue without a node concerns all logs of its cluster.
-pub(super) fn is_relevant(issue: &IssueKey, log: &Resource) -> bool {
-    issue.resource().cluster == log.cluster && (nodes(issue).is_empty() || concerns(issue, log))
+/// The `source` of a container log is the machine, and its `writer` is the pod.
+pub(super) fn is_relevant(issue: &IssueKey, source: &Resource, writer: &Resource) -> bool {
+    issue.resource().cluster == source.cluster
+        && (nodes(issue).is_empty() || concerns(issue, source) || concerns(issue, writer))
 }
 
 /// Returns the parts of a line that the page shows.
