@@ -34,6 +34,10 @@ async fn main() -> Result {
     platform.notify("job-17", "bolt-billing", ControlPlaneEvent::InstancesProvisionFailed).await?;
     mocks::wait_until(|| at_bolt.slack.messages().len() >= 2).await?;
 
+    println!("The second attempt succeeds, and bolt overloads that cluster too.");
+    platform.finish_provisioning(&mut bolt, "job-18", mocks::overloaded_cluster("bolt-billing").await?).await?;
+    mocks::wait_until(|| at_bolt.opsgenie.alerts().len() >= 2).await?;
+
     println!("The platform restarts. The services show:");
     platform.stop().await?;
     let platform = Platform::start(state.path(), &[&acme, &bolt]).await?;

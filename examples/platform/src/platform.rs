@@ -42,7 +42,10 @@ impl Platform {
 
     pub(crate) async fn remove_tenant(&self, tenant: Tenant) -> Result {
         for integration in tenant.integrations()? {
-            self.router.close_and_remove(integration.name().clone()).await?;
+            // The alerts cannot close if the tenant has revoked its key.
+            if self.router.close_and_remove(integration.name().clone()).await.is_err() {
+                self.router.remove(integration.name().clone()).await?;
+            }
         }
         for cluster in tenant.clusters.into_iter().filter(Cluster::is_provisioned) {
             self.router.remove_source(cluster.id).await?;
@@ -55,6 +58,13 @@ impl Platform {
         // The scope comes first, so that the tenant also gets the first metrics.
         self.update_scope(tenant).await?;
         self.monitor(&tenant.clusters[tenant.clusters.len() - 1]).await
+    }
+
+    /// Monitors a cluster whose provisioning had failed, which had turned its alerts off.
+    pub(crate) async fn finish_provisioning(&self, tenant: &mut Tenant, job: &str, cluster: Cluster) -> Result {
+        self.notify(job, &cluster.id, ControlPlaneEvent::ClusterAvailable).await?;
+        tenant.clusters.retain(|other| other.id != cluster.id);
+        self.add_cluster(tenant, cluster).await
     }
 
     /// Stops monitoring a cluster, which closes its alerts.

@@ -9,7 +9,7 @@ fn each_tenant_gets_only_its_own_events() {
     assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
     let (before, after) = text.split_once("acme leaves").expect("the last step");
     assert!(before.contains("Cluster instances failed to provision"), "{text}");
-    for (tenant, other) in [("acme", "bolt"), ("bolt", "acme")] {
+    for (tenant, other, clusters) in [("acme", "bolt", 1), ("bolt", "acme", 2)] {
         let count = |part: &str, start: &str| part.matches(&format!("{tenant}, {start}")).count();
         let counts = [
             count(before, "Opsgenie: Open"),
@@ -17,7 +17,7 @@ fn each_tenant_gets_only_its_own_events() {
             count(after, "Opsgenie"),
             count(after, "CloudWatch"),
         ];
-        assert_eq!(counts, [1; 4], "{text}");
+        assert_eq!(counts, [clusters, 1, clusters, clusters], "{text}");
         assert!(!text.lines().any(|line| line.starts_with(&format!("  {tenant},")) && line.contains(other)), "{text}");
     }
 }
