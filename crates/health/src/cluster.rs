@@ -24,6 +24,9 @@ pub struct Cluster {
     /// `None` for machines without a cluster.
     pub name: Option<Name>,
     pub open_issues: usize,
+    /// Those of them whose problem has ended.
+    #[serde(skip)]
+    pub closing_issues: usize,
     /// The highest severity of its open issues.
     pub severity: Option<Severity>,
     /// The nodes that currently lead. More than one is a fault.
@@ -170,7 +173,17 @@ impl<'a> Reader<'a> {
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
         let state = nodes::cluster_state(&statuses, now);
         let size = state.as_ref().map(|state| state.size.clone());
-        Cluster { name, open_issues: parts.issues.len(), severity: parts.severity(), leaders, size, nodes, state }
+        let closing_issues = parts.issues.iter().filter(|issue| issue.is_recovered()).count();
+        Cluster {
+            name,
+            open_issues: parts.issues.len(),
+            closing_issues,
+            severity: parts.severity(),
+            leaders,
+            size,
+            nodes,
+            state,
+        }
     }
 }
 

@@ -73,7 +73,6 @@ impl PostMortem {
         let versions: BTreeSet<_> =
             evidence.nodes.iter().chain(&evidence.changes).filter_map(|node| node.version.as_deref()).collect();
         let facts = [
-            ("Issue", format!("{}, episode {}", last.key.id(), last.episode)),
             ("Highest severity", worst.severity.to_string()),
             ("Opened", time(last.opened_at)),
             (
@@ -86,14 +85,17 @@ impl PostMortem {
             ),
             ("At its start", evidence.opening.clone()),
             ("At its worst", self.worst_at.map(|at| format!("{} ({})", worst.cause, time(at))).unwrap_or_default()),
-            (
-                if last.is_closed() { "At its end" } else { "Last update" },
-                format!("{} ({})", last.cause, time(last.at)),
-            ),
+            // An acknowledgement repeats the last text with a later time.
+            if last.is_closed() {
+                ("At its end", format!("{} ({})", last.cause, time(last.at)))
+            } else {
+                ("Last alert", last.cause.clone())
+            },
             ("Recipients", self.recipients.clone()),
             ("Cluster writes", evidence.writes.as_ref().and_then(|writes| self.impact(writes)).unwrap_or_default()),
-            ("Suggested remedy", last.remedy.to_string()),
+            ("Suggested remedy", worst.remedy.to_string()),
             ("Database version", Vec::from_iter(versions).join(", ")),
+            ("Episode", last.episode.to_string()),
             ("Exported", format!("{} by tidegate {}", time(self.now), env!("CARGO_PKG_VERSION"))),
         ];
         writeln!(f, "# {}\n", escape(&worst.summary))?;
@@ -156,6 +158,12 @@ impl PostMortem {
             };
             [time(entry.at), entry.kind.label().to_owned(), text]
         });
+        let updates = self
+            .evidence
+            .updates
+            .iter()
+            .filter_map(|(seconds, summary)| Some([time(DateTime::from_timestamp(*seconds, 0)?), summary.clone()]));
+        table(f, "How the problem changed", ["Time", "Summary"], updates)?;
         table(f, "Timeline", ["Time", "Event", "Description"], entries)
     }
 

@@ -17,6 +17,9 @@ use crate::{Records, RouterError};
 pub struct Evidence {
     /// Its first summary; empty if the recording began later.
     pub opening: String,
+    /// The later summaries that describe another problem, with their times in Unix seconds.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub updates: Vec<(i64, String)>,
     /// The value that opened it.
     pub value: Option<Course>,
     /// The writes of its cluster.

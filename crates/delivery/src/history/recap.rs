@@ -44,6 +44,9 @@ pub struct Worst {
     pub summary: String,
     /// Its cause.
     pub cause: String,
+    /// Its remedy; `None` in the records of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<Name>,
     /// Its readings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Reading>,
@@ -96,6 +99,7 @@ impl Recap {
             severity: worst.severity,
             summary: worst.summary,
             cause: worst.cause,
+            remedy: worst.remedy.unwrap_or(last.remedy),
             evidence: worst.evidence,
             ..last
         }
@@ -122,6 +126,7 @@ impl Worst {
             severity: issue.severity,
             summary: issue.summary.clone(),
             cause: issue.cause.clone(),
+            remedy: Some(issue.remedy.clone()),
             evidence: issue.evidence.clone(),
             firing: issue.key.group().map_or(0, |group| group.firing),
         }
@@ -182,6 +187,18 @@ mod tests {
             recap.observe(&issue);
         }
         recap.worst.expect("an own issue").summary
+    }
+
+    #[test]
+    fn the_remedy_belongs_to_the_worst_event() {
+        let at = DateTime::UNIX_EPOCH;
+        let event = |severity, remedy: &str| IssueEvent {
+            remedy: remedy.into(),
+            ..IssueEvent::new(IssueKey::new("level", Resource::new()), EpisodeId::new(at, [0; 10]), severity, "", at)
+        };
+        let mut recap = Recap::default();
+        recap.observe(&event(Severity::Error, "Repair the network."));
+        assert_eq!(&*recap.at_worst(event(Severity::Warning, "Start the node.")).remedy, "Repair the network.");
     }
 
     #[test]

@@ -4,12 +4,18 @@ use std::fmt;
 
 use tidegate_event::figure;
 
-use super::{Reach, Stage, Standing};
+use super::{Reach, Stage, Standing, Verdict};
 
 impl Reach {
     /// Returns the standings with a stage.
     pub fn with_stage(&self, stage: Stage) -> impl Iterator<Item = &Standing> {
         self.standings.iter().filter(move |standing| standing.stage == stage)
+    }
+
+    /// Returns the verdict for the status page, which calls only a mute `muted`.
+    pub fn word(&self) -> &'static str {
+        let has_mute = self.standings.iter().any(|standing| standing.mute.is_some());
+        if self.verdict == Verdict::Muted && !has_mute { "held" } else { self.verdict.label() }
     }
 
     /// Returns the stage of a standing in a few words.
@@ -19,7 +25,8 @@ impl Reach {
             Stage::Failing if self.is_closed => "failed",
             Stage::Failing => "failing",
             Stage::Waiting | Stage::Escalating => "waiting",
-            Stage::Held => "muted",
+            Stage::Held if standing.mute.is_some() => "muted",
+            Stage::Held => "held",
             Stage::Skipped | Stage::Excluded => "not sent",
             Stage::Unknown => "unknown",
         }

@@ -8,7 +8,7 @@ use super::metrics::{COMMIT_WAIT, CONSUMER_LAG, FAILED_CALLS, GC_PAUSE};
 
 /// The events per second that a cluster writes.
 pub const WRITES: &str = "tidegate.writes";
-/// The number of running nodes in a cluster.
+/// The number of nodes without a fault in a cluster.
 pub const LIVE_NODES: &str = "tidegate.live_nodes";
 /// The distance from a subscription's checkpoint to its last event.
 pub const BACKLOG: &str = "tidegate.subscription_backlog";
@@ -19,7 +19,7 @@ pub const PROGRESS: &str = "tidegate.projection_progress_ratio";
 
 const TITLES: &[(&str, &str)] = &[
     (WRITES, "writes"),
-    (LIVE_NODES, "running nodes"),
+    (LIVE_NODES, "working nodes"),
     (PROGRESS, "progress"),
     (COMMIT_WAIT, "wait for a commit"),
     (CONSUMER_LAG, "lag"),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
-use tidegate_delivery::Course;
+use tidegate_delivery::{Course, NodeRecord};
 use tidegate_detect::internal::{COMMIT_WAIT, CONSUMER_LAG, FAILED_CALLS};
 use tidegate_detect::kinds::Consumers;
 use tidegate_detect::kinds::charts::{BACKLOG, LIVE_NODES, PARKED, PROGRESS, WRITES};
@@ -57,7 +57,8 @@ impl Traces {
     pub(super) fn add_round(&mut self, cluster: &Resource, state: &ClusterState, at: DateTime<Utc>) {
         let live = state.nodes.iter().filter(|node| node.is_alive()).count();
         let waited = if let Commits::Waiting { waited, .. } = state.commits { waited } else { Duration::ZERO };
-        self.add(cluster.clone(), (LIVE_NODES, "{node}"), at, live as f64);
+        let working = state.nodes.iter().filter(|node| !NodeRecord::new(node, state, at).is_faulty).count();
+        self.add(cluster.clone(), (LIVE_NODES, "{node}"), at, working as f64);
         if !state.commits.is_undecided() {
             self.add(cluster.clone(), (COMMIT_WAIT, "s"), at, waited.as_secs() as f64);
         }

@@ -53,6 +53,8 @@ pub(crate) struct Worst {
     pub(crate) severity: Severity,
     pub(crate) summary: String,
     pub(crate) cause: String,
+    #[serde(skip)]
+    pub(crate) remedy: Option<Name>,
     pub(crate) evidence: Vec<Reading>,
 }
 
@@ -191,6 +193,7 @@ impl Worst {
             severity: worst.severity,
             summary: worst.summary,
             cause: worst.cause,
+            remedy: worst.remedy,
             evidence: worst.evidence,
         }
     }

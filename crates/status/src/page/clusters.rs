@@ -215,6 +215,7 @@ impl Mark {
             (Health::NoData, _) => "unsure",
             _ if node.is_blocked => "down",
             (_, Some("Leader")) if !node.is_leader => "down",
+            (_, Some(state)) if node.has_problem && state != "Leader" && !is_following(state) => "down",
             _ if node.has_problem => "unsure",
             _ if node.is_leader => "leader",
             (_, state) if state.is_none_or(is_following) => "fine",

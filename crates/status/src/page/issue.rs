@@ -39,7 +39,11 @@ struct IssuePage {
 }
 
 pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> Html {
-    let found = issues::find(&monitor, &episode).await?.ok_or_else(|| api::unknown_issue(&episode))?;
+    let mut found = issues::find(&monitor, &episode).await?.ok_or_else(|| api::unknown_issue(&episode))?;
+    // The page describes a closed issue at its worst.
+    if let Some(remedy) = found.worst.as_ref().and_then(|worst| worst.remedy.clone()) {
+        found.issue.event.remedy = remedy;
+    }
     let event = &found.issue.event;
     if is_group(&event.key) && !event.is_closed() {
         if monitor.current().await?.find(event.episode).is_none() {

@@ -39,7 +39,7 @@ impl Detectors {
     /// Returns whether an override turns off the detector of an issue.
     pub(super) fn is_turned_off(&self, issue: &IssueKey) -> bool {
         let of_kind = self.list.iter().filter(|detector| detector.kind() == &**issue.kind());
-        let mut variations = of_kind.map(|detector| detector.variation()).peekable();
+        let mut variations = of_kind.map(Detector::variation).peekable();
         variations.peek().is_some() && variations.all(|one| one.is_some_and(|one| one.is_turned_off(issue)))
     }
 

@@ -65,8 +65,10 @@ impl Recorder {
             return;
         }
         if event.sequence <= 1 && self.make_room(event) {
-            let mut recording =
-                Recording::new(event, Evidence { opening: text::line(&event.summary, 500), ..Evidence::default() });
+            let mut recording = Recording::new(
+                event,
+                Evidence { opening: text::line(&event.summary, recording::SUMMARY), ..Evidence::default() },
+            );
             recording.lines = self.lines.before(event);
             if let Some((at, state)) = readings.last_round(event.key.resource()) {
                 recording.add_round(&state, at);
@@ -78,13 +80,16 @@ impl Recorder {
         self.add_values(event);
         if let Some(recording) = self.recordings.get_mut(&event.episode).filter(|_| event.is_closed()) {
             recording.issue.state = event.state;
+            recording.issue.at = event.at;
             recording.saved_at = None;
         }
     }
 
-    /// Ends the recording of a less severe issue if that is necessary. Returns whether there is room.
+    /// Ends the recording of a closed or less severe issue if that is necessary. Returns whether there is room.
     fn make_room(&mut self, event: &IssueEvent) -> bool {
+        let is_saved_close = |other: &Recording| other.issue.is_closed() && other.saved_at.is_some();
         self.recordings.len() < MAX_RECORDINGS
+            || self.recordings.extract_if(.., |_, other| is_saved_close(other)).next().is_some()
             || self.recordings.extract_if(.., |_, other| other.issue.severity < event.severity).next().is_some()
     }
 
@@ -115,8 +120,8 @@ impl Recorder {
         let change = evidence.put(Evidence::key(episode));
         let mut total = self.saved.values().sum::<usize>() - self.saved.get(&episode).unwrap_or(&0) + size(&change);
         while total > MAX_BYTES {
-            let (&oldest, bytes) =
-                self.saved.iter().find(|(other, _)| **other != episode && !self.recordings.contains_key(other))?;
+            let is_open = |other| self.recordings.get(other).is_some_and(|recording| !recording.issue.is_closed());
+            let (&oldest, bytes) = self.saved.iter().find(|(other, _)| **other != episode && !is_open(*other))?;
             total -= bytes;
             let deletion = self.forget(oldest);
             self.deletions.extend(deletion);
@@ -163,7 +168,7 @@ impl Issues {
             recording.saved_at = Some(now);
             changes.extend(self.ledger.find(&recording.issue.key).and_then(|issue| self.recaps.save_delayed(issue)));
             changes.extend(self.evidence.save(episode, &recording.evidence));
-            if !recording.issue.is_closed() {
+            if !recording.has_ended(now) {
                 self.evidence.recordings.insert(episode, recording);
             }
         }

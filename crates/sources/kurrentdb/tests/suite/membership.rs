@@ -278,7 +278,7 @@ async fn another_server_at_an_advertised_address_receives_no_credentials() {
     assert_eq!(scene.logins(2), logins, "the address was reassigned");
 
     scene.pages[2].set("/gossip", text(401, ""));
-    scene.reopen(|source| source.with_http_allowed()).await;
+    scene.reopen(KurrentDbBuilder::with_http_allowed).await;
     scene.round().await;
     scene.round().await;
     assert_eq!(scene.logins(2), logins, "the gossip of the cluster needs no credentials");

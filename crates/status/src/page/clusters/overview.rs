@@ -2,7 +2,7 @@
 
 use askama::Template;
 use tidegate_detect::kinds::charts::WRITES;
-use tidegate_event::Resource;
+use tidegate_event::{EpisodeId, Resource};
 use tidegate_health::internal::Reader;
 
 use super::{Mark, ROW_NODES, name_of, row_nodes, verdict_class};
@@ -46,6 +46,13 @@ impl Overview {
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
     }
+}
+
+/// Returns the most severe issue that is neither muted nor recovered, with its summary.
+fn worst_issue(details: &Details) -> Option<(EpisodeId, &str)> {
+    let current = details.problems.iter().filter(|problem| !problem.muted && !problem.recovered);
+    let issues = current.filter_map(|problem| Some((problem, problem.episode?)));
+    issues.rev().max_by_key(|(problem, _)| problem.severity).map(|(problem, episode)| (episode, &*problem.summary))
 }
 
 /// Returns the problems that the verdict counts, but the list of issues lacks.

@@ -13,7 +13,7 @@ pub(super) struct Mark(Option<Reach>);
 
 impl Mark {
     pub(super) fn label(&self) -> &'static str {
-        self.0.as_ref().map_or("", |reach| reach.verdict.label())
+        self.0.as_ref().map_or("", Reach::word)
     }
 
     pub(super) fn details(&self) -> String {

@@ -83,6 +83,22 @@ async fn container_log_is_evidence_for_its_pod_and_its_machine() {
 }
 
 #[tokio::test]
+async fn export_keeps_a_rare_line_and_a_later_diagnosis() {
+    let site = start(&Arc::default()).await;
+    let repeated = (0..100).map(|view| line("b", &format!("ELECTIONS: (V={view}) TIMED OUT")));
+    let lines = std::iter::once(line("b", "NO QUORUM EMERGED")).chain(repeated);
+    site.handle.publish(lines.chain([round(0, &["LFF"; 3])])).await.expect("the router runs");
+    for (severity, summary) in [(Severity::Error, "It is starting"), (Severity::Critical, "It rebuilds its index")] {
+        let details = IssueDetails::new(severity, summary);
+        site.handle.raise(IssueKey::new("failing", node("b")), details).await.expect("the router runs");
+    }
+    let issues = site.wait_for("/api/v1/issues", |issues| issues["total"] == 1).await;
+    let path = format!("/issues/{}/export.md", issues["items"][0]["episode"].as_str().expect("an episode"));
+    let export = site.wait_for_text(&path, "How the problem changed").await;
+    assert!(export.contains("NO QUORUM EMERGED") && export.contains("V=99"), "{export}");
+}
+
+#[tokio::test]
 async fn timeline_shows_when_no_router_ran() {
     let state = Arc::new(MemoryState::default());
     let last_save = format!("{}\n", (now() - TimeDelta::hours(2)).timestamp_millis());
@@ -103,5 +119,6 @@ async fn home_page_starts_with_the_cluster_that_has_a_problem() {
     };
     site.handle.publish((0..20).map(quiet).chain(memory(0, 93.0))).await.expect("the router runs");
     let page = site.wait_for_text("/", "Cluster orders has 1 problem.").await;
+    assert!(page.split_once("</section>").is_some_and(|(cards, _)| cards.contains("is 93.0 % used")), "{page}");
     assert!(page.find("cluster-orders") < page.find("cluster-a0") && page.contains("Show all 21 clusters"), "{page}");
 }

@@ -9,6 +9,8 @@ use tidegate_event::internal::nodes;
 use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, text};
 
 const LINES: usize = 30;
+/// The lines with the same start that a full log keeps. An election repeats a few messages hundreds of times.
+const SIMILAR: usize = 8;
 /// The bytes that all logs share in equal parts.
 const MEMORY: usize = 8 << 20;
 const MAX_LOGS: usize = 10_000;
@@ -23,9 +25,28 @@ pub(super) struct RecentLines(BTreeMap<Resource, Log>);
 
 #[derive(Default)]
 struct Log {
-    /// Each with its size.
-    lines: VecDeque<(Arc<Event>, usize)>,
+    lines: VecDeque<Line>,
     bytes: usize,
+}
+
+struct Line {
+    event: Arc<Event>,
+    bytes: usize,
+    /// The first bytes of its message.
+    start: [u8; 16],
+}
+
+impl Line {
+    fn new(event: &Arc<Event>, record: &LogRecord) -> Self {
+        let mut start = [0; 16];
+        // Numbers differ between the repetitions of a message.
+        let letters = record.message.bytes().take_while(|byte| !byte.is_ascii_digit());
+        start.iter_mut().zip(letters).for_each(|(slot, byte)| *slot = byte);
+        match event.size_bytes() {
+            bytes @ ..=LARGE => Self { event: Arc::clone(event), bytes, start },
+            _ => Self { event: Arc::new(shortened(record).into()), bytes: 2 * TEXT, start },
+        }
+    }
 }
 
 impl RecentLines {
@@ -36,12 +57,7 @@ impl RecentLines {
             Some(log) => log,
             None => self.insert(&writer),
         };
-        let mut entry = (Arc::clone(event), event.size_bytes());
-        if entry.1 > LARGE {
-            entry = (Arc::new(shortened(line).into()), 2 * TEXT);
-        }
-        log.bytes += entry.1;
-        log.lines.push_back(entry);
+        log.push(Line::new(event, line));
         log.trim(share);
     }
 
@@ -66,7 +82,7 @@ impl RecentLines {
             logs.filter(|(writer, log)| log.source().is_some_and(|source| is_relevant(&issue.key, source, writer)));
         // Each log gets an equal share, so that a talkative node does not displace the others.
         let mut lines: Vec<_> =
-            logs.flat_map(|(_, log)| log.lines.iter().rev().map(|(line, _)| line).enumerate()).collect();
+            logs.flat_map(|(_, log)| log.lines.iter().rev().map(|line| &line.event).enumerate()).collect();
         lines.retain(|(_, line)| issue.opened_at - line.at() <= RELEVANT_FOR);
         lines.sort_by_key(|(age, _)| *age);
         let mut lines: Vec<_> = lines.into_iter().take(LINES).rev().map(|(_, line)| Arc::clone(line)).collect();
@@ -77,12 +93,24 @@ impl RecentLines {
 
 impl Log {
     fn source(&self) -> Option<&Resource> {
-        self.lines.back().map(|(line, _)| line.resource())
+        self.lines.back().map(|line| line.event.resource())
+    }
+
+    fn push(&mut self, line: Line) {
+        let mut similar = (0..self.lines.len()).filter(|index| self.lines[*index].start == line.start);
+        if self.lines.len() >= LINES
+            && let Some(oldest) = similar.next()
+            && similar.nth(SIMILAR - 2).is_some()
+        {
+            self.bytes -= self.lines.remove(oldest).map_or(0, |line| line.bytes);
+        }
+        self.bytes += line.bytes;
+        self.lines.push_back(line);
     }
 
     fn trim(&mut self, share: usize) {
         while self.lines.len() > LINES || (self.bytes > share && self.lines.len() > 1) {
-            self.bytes -= self.lines.pop_front().map_or(0, |(_, bytes)| bytes);
+            self.bytes -= self.lines.pop_front().map_or(0, |line| line.bytes);
         }
     }
 }

@@ -6,16 +6,22 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Course, Evidence, NodeRecord};
 use tidegate_detect::kinds::charts::{self, WRITES};
 use tidegate_event::internal::{Kind, Resolution, Trace};
-use tidegate_event::{ClusterState, Event, IssueEvent, Name, Resource};
+use tidegate_event::{ClusterState, Event, IssueEvent, Name, Resource, text};
 
 use super::recent_lines::shortened;
 use crate::Readings;
 
 /// The time before the issue that its charts show.
 const BEFORE: TimeDelta = TimeDelta::minutes(30);
+/// The characters that are saved of a summary.
+pub(super) const SUMMARY: usize = 500;
 const POINTS: u32 = 300;
 /// Of more node changes, the first half and the latest ones stay.
 const CHANGES: usize = 60;
+/// The most changes of the summary.
+const UPDATES: usize = 20;
+/// How long the charts continue after the close, so that they show the recovery.
+const AFTER: TimeDelta = TimeDelta::minutes(1);
 
 pub(super) struct Recording {
     pub(super) issue: IssueEvent,
@@ -38,6 +44,7 @@ impl Recording {
 
     /// Records an event, or an update that the ledger has delayed.
     pub(super) fn observe(&mut self, event: &IssueEvent) {
+        self.add_summary(event);
         let Some((_, metric)) = &self.subject else { return };
         match event.evidence.iter().find(|reading| reading.name == *metric && !event.stale) {
             Some(reading) => {
@@ -53,6 +60,26 @@ impl Recording {
             }
             None => self.found.interrupt(),
         }
+    }
+
+    fn add_summary(&mut self, event: &IssueEvent) {
+        let Evidence { opening, updates, .. } = &mut self.evidence;
+        if event.is_closed() || updates.len() >= UPDATES {
+            return;
+        }
+        let summary = text::line(&event.summary, SUMMARY);
+        // Words of one to three letters include the units, which change with the value.
+        let words = |text: &str| {
+            text.split(|letter: char| !letter.is_alphabetic()).filter(|word| word.len() > 3).collect::<String>()
+        };
+        if words(&summary) != words(updates.last().map_or(opening, |(_, last)| last)) {
+            updates.push((event.at.timestamp(), summary));
+        }
+    }
+
+    /// Returns whether the issue has closed, and the charts are complete.
+    pub(super) fn has_ended(&self, now: DateTime<Utc>) -> bool {
+        self.issue.is_closed() && (now - self.issue.at).abs() >= AFTER
     }
 
     pub(super) fn add_round(&mut self, state: &ClusterState, at: DateTime<Utc>) {
