@@ -281,11 +281,11 @@ impl Subscription {
         self.stuck_for >= if self.details == Details::Unread { FIRST_DETAILS } else { DETAILS_INTERVAL }
     }
 
-    /// Returns whether the detector must wait for the details. If they fail, unacknowledged messages are evidence enough.
+    /// Returns whether the detector must wait for the details. If they fail, a missing or hanging consumer is evidence enough.
     fn is_undecided(&self) -> bool {
         match self.details {
             Details::Unread => self.needs_details(),
-            Details::Failed => self.in_flight == 0.0,
+            Details::Failed => self.connections > Some(0.0) && self.in_flight == 0.0,
             Details::Read => false,
         }
     }
