@@ -77,12 +77,10 @@ impl LagPoller {
         })
     }
 
-    /// Returns the positions of the scans as one line. It includes the checkpoints that a metric can lose.
+    /// Returns the searches as one line.
     pub(crate) fn saved(&self) -> String {
-        let scans = self.all().filter(|(consumer, one)| {
-            (consumer.reads_all() && one.search.has_advanced()) || consumer.checkpoint.is_metric()
-        });
-        let scans: BTreeMap<_, _> = scans.map(|(consumer, one)| (consumer.fingerprint(), &one.search)).collect();
+        let scans = self.all().map(|(consumer, one)| (consumer.fingerprint(), one.search.to_saved(consumer)));
+        let scans: BTreeMap<_, _> = scans.collect();
         serde_json::to_string(&scans).unwrap_or_default()
     }
 

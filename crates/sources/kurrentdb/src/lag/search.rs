@@ -10,6 +10,7 @@ use crate::grpc::{Position, Record};
 
 /// The searched range after a checkpoint. In a stream other than `$all`, positions are revisions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Search {
     pub(super) checkpoint: Option<u64>,
     /// The end of the range; `None` at the start of the stream.
@@ -20,6 +21,10 @@ pub(super) struct Search {
     #[serde(skip)]
     positions: Vec<u64>,
     pub(super) found: Option<Waiting>,
+    /// Whether a checkpoint was valid once. An invalid one is then due to the database, not to the settings.
+    pub(super) was_valid: bool,
+    /// Whether `checkpoint` is only the end of the stream at the first reading, because the consumer's metric is 0.
+    pub(super) is_assumed: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +75,17 @@ impl Search {
     }
 
     pub(super) fn restart(&mut self) {
-        *self = Self { checkpoint: self.checkpoint, scanned: self.checkpoint.map(Position::at), ..Self::default() };
+        let Self { checkpoint, was_valid, is_assumed, .. } = *self;
+        *self = Self { checkpoint, scanned: checkpoint.map(Position::at), was_valid, is_assumed, ..Self::default() };
+    }
+
+    /// Returns the part that must survive a restart. The positions of a busy consumer would cost a save in each round.
+    pub(super) fn to_saved(&self, consumer: &Consumer) -> Self {
+        if (consumer.reads_all() && self.has_advanced()) || consumer.checkpoint.is_metric() {
+            self.clone()
+        } else {
+            Self { was_valid: self.was_valid, ..Self::default() }
+        }
     }
 
     /// Steps back in a stream, so that the waiting event is read again.

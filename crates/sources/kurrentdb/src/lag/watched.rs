@@ -27,14 +27,11 @@ pub(super) struct Watched {
     read_at: Instant,
     pub(super) lag: Lag,
     has_warned: bool,
-    /// Whether a checkpoint was valid once. An invalid one is then due to the database, not to the settings.
-    was_valid: bool,
 }
 
 impl Watched {
     pub(super) fn new(search: Search) -> Self {
         Self {
-            was_valid: search.has_advanced(),
             search,
             turn: 0,
             history: History::default(),
@@ -62,12 +59,13 @@ impl Watched {
                 (checkpoint.read(connection).await, Instant::now())
             }
             Store::External(_) if fetched.is_none() && self.result.is_err() => return None,
+            Store::External(_) if fetched.is_none() && self.search.is_assumed => (Ok(Some(0)), self.read_at),
             Store::External(_) => fetched.unwrap_or((Ok(self.search.checkpoint), self.read_at)),
         };
         self.read_at = read_at;
         let checkpoint = match checkpoint {
             Ok(Some(0)) if consumer.checkpoint.is_metric() => self.replace_zero(consumer, session).await,
-            other => other,
+            other => other.inspect(|_| self.search.is_assumed = false),
         };
         self.search.move_to(checkpoint.map_err(|failure| self.result = Err(failure)).ok()?);
         Some(Job { consumer, search: &mut self.search, turn: &mut self.turn, result: &mut self.result })
@@ -75,13 +73,14 @@ impl Watched {
 
     /// Returns the position for a gauge of 0, which lasts from a restart of the consumer until its next event.
     /// Without an earlier position, only new events count.
-    async fn replace_zero(&self, consumer: &Consumer, session: &Session<'_>) -> Result<Option<u64>, Failure> {
+    async fn replace_zero(&mut self, consumer: &Consumer, session: &Session<'_>) -> Result<Option<u64>, Failure> {
         if self.search.checkpoint.is_some() {
             return Ok(self.search.checkpoint);
         }
         let read = if consumer.reads_all() { Read::LastOfAll } else { Read::Last(&consumer.stream) };
         let last = async { session.main.read(&read).await?.single().await };
         let last = last.await.map_err(|error| Failure::read(&consumer.stream, error))?;
+        self.search.is_assumed = last.is_some();
         Ok(last.map(|event| if consumer.reads_all() { event.position.commit } else { event.revision }))
     }
 
@@ -89,12 +88,12 @@ impl Watched {
         let end = match self.result {
             Ok(end) => end,
             Err(Failure::Outage) => return Lag::Outage,
-            Err(Failure::NoStream(_) | Failure::Read(_, ReadError::InvalidPosition)) if self.was_valid => {
+            Err(Failure::NoStream(_) | Failure::Read(_, ReadError::InvalidPosition)) if self.search.was_valid => {
                 return self.search.checkpoint.map_or(Lag::Unreadable, |checkpoint| Lag::Lost { checkpoint });
             }
             Err(_) => return Lag::Unreadable,
         };
-        self.was_valid |= self.search.checkpoint > Some(0);
+        self.search.was_valid |= self.search.checkpoint > Some(0);
         let since = |instant: Instant| instant.elapsed().as_secs_f64() * inner.gossip.intervals.pace;
         let now = since(started);
         let Search { checkpoint, scanned, ref found, .. } = self.search;
@@ -110,7 +109,7 @@ impl Watched {
         let Some(event) = found else {
             if end.position.is_some() && scanned >= end.position {
                 self.trend = Trend::default();
-                return Lag::None;
+                return if self.search.is_assumed { Lag::Unreadable } else { Lag::None };
             }
             let percent = scanned.map_or(0, from_checkpoint).saturating_mul(100) / backlog.unwrap_or(u64::MAX).max(1);
             return Lag::Scanning { percent: percent.try_into().unwrap_or_default() };
@@ -138,6 +137,8 @@ impl Watched {
             (_, Lag::Scanning { percent }) => {
                 Shortage::Interrupted.because(&format!("the log scan for consumer {name} is at {percent} %"), "")
             }
+            (_, Lag::Unreadable) => Shortage::Interrupted
+                .because(&format!("the checkpoint metric of consumer {name} is 0, so only new events are checked"), ""),
             _ => Supply::Available,
         }
     }

@@ -212,6 +212,8 @@ async fn restore_restarts_the_scan_and_reveals_lost_checkpoints() {
         }
     });
     setup.expect(&["0@order-2", "checkpoint no longer valid", "checkpoint no longer valid"]).await;
+    setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
+    setup.expect(&["0@order-2", "checkpoint no longer valid", "checkpoint no longer valid"]).await;
 }
 
 #[tokio::test]
@@ -224,7 +226,7 @@ async fn gauge_of_zero_counts_only_new_events_also_after_a_restart() {
         streams.append("order-1", "Paid", "");
     })
     .await;
-    setup.expect(&["up to date"; 2]).await;
+    setup.expect(&["not watched"; 2]).await;
     setup.cluster.streams(|streams| streams.append("order-1", "Sent", ""));
     setup.expect(&["2@order-1"; 2]).await;
     setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
