@@ -84,7 +84,14 @@ impl Reply {
 
 /// Returns the rejection of an event by an endpoint that supports only the other signal.
 pub(crate) fn unsupported(signal: Signal, status: StatusCode) -> Reply {
-    Reply::Rejected(Reason::new(format!("{SERVICE} returns {status} for {}; {}", signal.path(), without(signal))))
+    let is_denied = matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
+    let grant =
+        if is_denied { format!("allow the credentials to write {}, or ", signal.name()) } else { String::new() };
+    Reply::Rejected(Reason::new(format!(
+        "{SERVICE} returns {status} for {}; {grant}{}",
+        signal.path(),
+        without(signal)
+    )))
 }
 
 /// Returns the setting that stops the requests for a signal.
