@@ -7,6 +7,7 @@ use tidegate::router::Records;
 use tidegate::store::{Change, MemoryState, Space, StateStore};
 
 const EVIDENCE: &str = r#"{"version":1,"opening":"First summary",
+    "updates":[{"at":"1970-01-01T00:01:00Z","summary":"Second summary","remedy":"Wait"}],
     "value":{"metric":"tidegate.disk_usage","unit":"1","limit":0.8,"points":[[0,0.5],[0,null],[60,0.9]]},
     "writes":{"metric":"tidegate.writes","unit":"events/s","limit":null,"points":[[0,6.0]]},
     "nodes":[{"at":"1970-01-01T00:00:00Z","name":"a","state":"Leader","is_faulty":false,"version":"26.1.0"}],
@@ -23,9 +24,17 @@ async fn saved_evidence_is_exported() {
     let records = [(format!("evidence/{}", issue.episode), EVIDENCE), ("downtime".to_owned(), DOWNTIME)];
     state.save(&records.map(|(key, value)| Change::put(Space::Catalog, key, value))).await.unwrap();
     let export = PostMortem::read(&Records::new(state), issue, &[], at).await.unwrap().to_string();
-    for text in
-        ["First summary", "no data", "90 %", "6 events/s", "Leader | 26.1.0", "Dead", "Short read", "up to 2 min"]
-    {
+    for text in [
+        "First summary",
+        "Second summary | Wait",
+        "no data",
+        "90 %",
+        "6 events/s",
+        "Leader | 26.1.0",
+        "Dead",
+        "Short read",
+        "up to 2 min",
+    ] {
         assert!(export.contains(text), "{text}: {export}");
     }
 }

@@ -9,7 +9,7 @@ pub(crate) mod story;
 mod story_kind;
 mod timeline;
 
-pub use self::evidence::{Course, Evidence, NodeRecord};
+pub use self::evidence::{Course, Evidence, NodeRecord, Update};
 pub use attempt::{About, Attempt};
 pub use recap::{Recap, Worst};
 pub use retention::Retention;

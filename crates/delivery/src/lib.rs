@@ -48,7 +48,8 @@ pub use self::{
     deprecated::{Former, IssueLane, Openings},
     error::{chain, store_error},
     history::{
-        ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Worst, record_downtime,
+        ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Update, Worst,
+        record_downtime,
     },
     integration::validate_name,
     issue_log::{issue_changed, mute_ended, mute_started},

@@ -110,12 +110,14 @@ impl PostMortem {
         let lines = writes.points.lines();
         let stops = lines.iter().flat_map(|line| line.split(|(_, rate)| *rate > 0.0));
         let stops = stops.filter_map(|stop| Some((stop.first()?.0, stop.last()?.0)));
-        if let Some((from, to)) =
-            stops.filter(|(from, to)| to > from && *to >= self.last.opened_at).max_by_key(|(from, to)| *to - *from)
+        if let Some((from, to)) = stops
+            .filter(|(from, to)| to > from && *to >= self.last.opened_at && *from <= self.end())
+            .max_by_key(|(from, to)| *to - *from)
         {
             return Some(format!("zero from {} to {} (at least {})", time(from), time(to), span(to - from)));
         }
-        let during: Vec<_> = lines.into_iter().flatten().filter(|(at, _)| *at >= self.last.opened_at).collect();
+        let during: Vec<_> =
+            lines.into_iter().flatten().filter(|(at, _)| (self.last.opened_at..=self.end()).contains(at)).collect();
         let mut range = [f64::min, f64::max]
             .map(|select| writes.text(during.iter().map(|(_, rate)| *rate).reduce(select).unwrap_or_default()))
             .to_vec();
@@ -158,12 +160,8 @@ impl PostMortem {
             };
             [time(entry.at), entry.kind.label().to_owned(), text]
         });
-        let updates = self
-            .evidence
-            .updates
-            .iter()
-            .filter_map(|(seconds, summary)| Some([time(DateTime::from_timestamp(*seconds, 0)?), summary.clone()]));
-        table(f, "How the problem changed", ["Time", "Summary"], updates)?;
+        let updates = self.evidence.updates.iter().map(|one| [time(one.at), one.summary.clone(), one.remedy.clone()]);
+        table(f, "How the problem changed", ["Time", "Summary", "Suggested remedy"], updates)?;
         table(f, "Timeline", ["Time", "Event", "Description"], entries)
     }
 

@@ -17,9 +17,9 @@ use crate::{Records, RouterError};
 pub struct Evidence {
     /// Its first summary; empty if the recording began later.
     pub opening: String,
-    /// The later summaries that describe another problem, with their times in Unix seconds.
+    /// The later events that describe another problem.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub updates: Vec<(i64, String)>,
+    pub updates: Vec<Update>,
     /// The value that opened it.
     pub value: Option<Course>,
     /// The writes of its cluster.
@@ -29,6 +29,16 @@ pub struct Evidence {
     /// Their later states, oldest first.
     pub changes: Vec<NodeRecord>,
     pub lines: Vec<LogRecord>,
+}
+
+/// A new diagnosis of an open issue.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct Update {
+    #[serde(with = "time")]
+    pub at: DateTime<Utc>,
+    pub summary: String,
+    pub remedy: String,
 }
 
 /// The values of a metric over time.

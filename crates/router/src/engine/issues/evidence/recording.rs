@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::{Course, Evidence, NodeRecord};
+use tidegate_delivery::{Course, Evidence, NodeRecord, Update};
 use tidegate_detect::kinds::charts::{self, WRITES};
 use tidegate_event::internal::{Kind, Resolution, Trace};
 use tidegate_event::{ClusterState, Event, IssueEvent, Name, Resource, text};
@@ -13,7 +13,7 @@ use crate::Readings;
 
 /// The time before the issue that its charts show.
 const BEFORE: TimeDelta = TimeDelta::minutes(30);
-/// The characters that are saved of a summary.
+/// The characters that are saved of a summary or a remedy.
 pub(super) const SUMMARY: usize = 500;
 const POINTS: u32 = 300;
 /// Of more node changes, the first half and the latest ones stay.
@@ -72,8 +72,8 @@ impl Recording {
         let words = |text: &str| {
             text.split(|letter: char| !letter.is_alphabetic()).filter(|word| word.len() > 3).collect::<String>()
         };
-        if words(&summary) != words(updates.last().map_or(opening, |(_, last)| last)) {
-            updates.push((event.at.timestamp(), summary));
+        if words(&summary) != words(updates.last().map_or(opening, |last| &last.summary)) {
+            updates.push(Update { at: event.at, summary, remedy: text::line(&event.remedy, SUMMARY) });
         }
     }
 
