@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
 use tidegate_sink::{EventKinds, Profile, Sink, SinkError};
 
+use crate::lane::LaneRecord;
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
@@ -103,24 +104,10 @@ impl Integration {
         self.profile().address_hash().zip(hash).is_some_and(|(own, other)| own != other)
     }
 
-    /// Returns whether it has another secret address or another tenant than a former integration with these.
+    /// Returns whether it may belong to another team than the `former` integration with its name.
     #[doc(hidden)]
-    pub fn may_be_other_team(&self, address_hash: Option<u32>, tenant: Option<&Name>) -> bool {
-        self.has_other_address(address_hash) || self.subscription.tenant().is_some_and(|own| Some(own) != tenant)
-    }
-
-    /// Returns whether it shares neither credentials nor a cluster with a former integration. One change alone is routine.
-    #[doc(hidden)]
-    pub fn has_other_owner<'a>(
-        &self,
-        credential_hash: Option<u32>,
-        clusters: impl IntoIterator<Item = &'a Name>,
-    ) -> bool {
-        let own: Vec<&Name> = self.subscription.clusters().collect();
-        let mut former = clusters.into_iter().peekable();
-        // No cluster means all clusters.
-        let is_disjoint = !own.is_empty() && former.peek().is_some() && former.all(|cluster| !own.contains(&cluster));
-        is_disjoint && self.profile().credential_hash().zip(credential_hash).is_some_and(|(own, other)| own != other)
+    pub fn may_be_other_team(&self, former: &Self) -> bool {
+        LaneRecord::of(former).may_be_other_team(self)
     }
 
     /// Sets a function that describes how urgently the service treats an issue, such as its priority.

@@ -28,7 +28,7 @@ pub(crate) use gate::Admission;
 pub use gate::{Gate, Health};
 pub(crate) use outbox::{Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, read_episode};
 pub use outbox::{Next, Unsaved};
-pub(crate) use record::{LaneRecord, Scope, alerts_key, batch_key, shared_batch_key};
+pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
 pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};
 
 /// The next step of a lane, for its driver.

@@ -73,13 +73,33 @@ impl LaneRecord {
         }
     }
 
+    /// Creates the first record of an integration's alert lane.
+    pub(crate) fn of(integration: &Integration) -> Self {
+        let profile = integration.profile();
+        Self {
+            address_hash: profile.address_hash(),
+            credential_hash: profile.credential_hash(),
+            scope: Some(Scope::of(integration.subscription())),
+            ..Self::new(Position::START, profile.destination().clone())
+        }
+    }
+
     /// Returns whether an integration has another secret address or owner, or has got a tenant or another one.
     pub(crate) fn may_be_other_team(&self, integration: &Integration) -> bool {
-        integration.may_be_other_team(self.address_hash, self.scope.as_ref().and_then(|scope| scope.tenant.as_ref()))
-            || self
-                .scope
-                .as_ref()
-                .is_some_and(|scope| integration.has_other_owner(self.credential_hash, &scope.clusters))
+        let saved_tenant = self.scope.as_ref().and_then(|scope| scope.tenant.as_ref());
+        integration.has_other_address(self.address_hash)
+            || integration.subscription().tenant().is_some_and(|tenant| Some(tenant) != saved_tenant)
+            || self.has_other_owner(integration)
+    }
+
+    /// Returns whether an integration has other credentials and no cluster in common. One change alone is routine.
+    fn has_other_owner(&self, integration: &Integration) -> bool {
+        let clusters = Scope::of(integration.subscription()).clusters;
+        // No cluster means all clusters.
+        let is_disjoint =
+            |saved: &Scope| !clusters.is_empty() && !saved.clusters.is_empty() && clusters.is_disjoint(&saved.clusters);
+        let hashes = self.credential_hash.zip(integration.profile().credential_hash());
+        self.scope.as_ref().is_some_and(is_disjoint) && hashes.is_some_and(|(saved, new)| saved != new)
     }
 
     /// Returns whether an integration at its destination has the same scope, or the same secret address and a cluster in common.

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
+use tidegate_store::{Change, EventLog, Space, StateStore, StoreError};
 
-use crate::lane::{AlertLane, BatchLane, LaneRecord, Scope, alerts_key, batch_key, shared_batch_key};
+use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
 use crate::pipeline::Singles;
 use crate::saved::logs::end_of;
 use crate::saved::record::Record;
@@ -84,13 +84,7 @@ impl SavedLanes {
         let profile = integration.profile();
         let prefix = format!("{name}/");
         let address_hash = profile.address_hash();
-        let scope = || Some(Scope::of(integration.subscription()));
-        let new = || LaneRecord {
-            address_hash,
-            credential_hash: profile.credential_hash(),
-            scope: scope(),
-            ..LaneRecord::new(Position::START, profile.destination().clone())
-        };
+        let new = || LaneRecord::of(integration);
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
         let letters = state.load(Space::DeadLetter, &prefix).await?;

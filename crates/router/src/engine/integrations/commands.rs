@@ -325,9 +325,7 @@ fn is_for_other_team(integration: &Integration, before: &IntegrationState, ledge
     let scope = integration.subscription();
     let singles = ledger.open().filter(|issue| before.alerts.has_issue(&issue.key, issue.episode));
     let mut open = singles.chain(before.pipeline.open_groups());
-    let (profile, former) = (before.integration.profile(), before.integration.subscription());
-    (integration.may_be_other_team(profile.address_hash(), former.tenant())
-        || integration.has_other_owner(profile.credential_hash(), former.clusters()))
+    integration.may_be_other_team(&before.integration)
         && (before.alerts.has_foreign(scope) || open.any(|issue| scope.is_foreign(&issue.clone().into())))
 }
 
