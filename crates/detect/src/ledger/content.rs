@@ -29,8 +29,7 @@ impl Content {
         let IssueDetails { severity, summary, cause, remedy, evidence } = details;
         let mut saved = of_finding(key);
         saved.stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
-        let title = saved.within_limit.then(|| title::of(key)).flatten();
-        let summary = title.map_or(summary, |title| format!("{RECOVERED}{title}"));
+        let summary = saved.within_limit.then(|| recovered_title(key)).flatten().unwrap_or(summary);
         if is_unstable {
             notes.push_str(UNSTABLE);
         }
@@ -57,7 +56,7 @@ impl Content {
     pub(super) fn gone(entry: &Entry, cause: &str) -> Self {
         let mut latest = Self::latest(entry).with_cause(cause.to_owned(), GONE);
         latest.saved.stability = Stability::Recovering;
-        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("{RECOVERED}{title}"));
+        let summary = recovered_title(&entry.last.key).unwrap_or(latest.summary);
         Self { summary, stale: false, ..latest }
     }
 
@@ -65,7 +64,7 @@ impl Content {
     pub(super) fn recovered(entry: &Entry, cause: String) -> Self {
         let mut latest = Self::latest(entry).with_cause(cause, "");
         latest.saved.within_limit = true;
-        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("{RECOVERED}{title}"));
+        let summary = recovered_title(&entry.last.key).unwrap_or(latest.summary);
         Self { summary, stale: false, ..latest }
     }
 
@@ -126,4 +125,9 @@ pub(crate) fn without_notes(issue: &IssueEvent) -> &str {
 pub(super) fn finite(mut evidence: Vec<Reading>) -> Vec<Reading> {
     evidence.retain(|reading| reading.value.is_finite() && reading.limit.is_none_or(f64::is_finite));
     evidence
+}
+
+/// Returns the summary of an issue that only waits to close; `None` if its kind has no title.
+fn recovered_title(key: &IssueKey) -> Option<String> {
+    title::of(key).map(|title| format!("{RECOVERED}{title}"))
 }

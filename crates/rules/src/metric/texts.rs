@@ -121,7 +121,7 @@ impl Settings {
     }
 
     pub(super) fn without_traffic(&self, series: &Series, at: i64) -> Finding {
-        let key = self.finding(series.resource(), &series.labels, Condition::cleared(""), at).key;
+        let key = self.alert.key(series.resource(), &series.labels);
         waiting_to_close(key, "The ratio has no value, as when both sides are 0.", date(at))
     }
 

@@ -305,8 +305,8 @@ impl MetricsPoller {
 
     /// Returns whether the node is the leader. One that reports no role counts by its gossip, or once it reports consumers.
     fn is_leader(&self, scrape: &Scrape) -> bool {
-        match scrape.role() {
-            Some(role) => &**role == "Leader",
+        match scrape.is_leader() {
+            Some(is_leader) => is_leader,
             None if self.latest.is_leader(&self.node.name) => true,
             None => self.leader.is_some() || scrape.samples.iter().any(|sample| is_of_leader(&sample.name)),
         }

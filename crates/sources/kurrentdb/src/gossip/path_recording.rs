@@ -116,7 +116,7 @@ impl Polling {
 
     fn may_be_leader(&mut self, metrics: &str, at: DateTime<Utc>) -> bool {
         let scrape = self.reader.read(metrics.as_bytes(), "text/plain", at);
-        scrape.is_ok_and(|scrape| scrape.role().is_none_or(|role| &**role == "Leader"))
+        scrape.is_ok_and(|scrape| scrape.is_leader() != Some(false))
     }
 
     /// Logs a failure that comes from the configuration, so that nobody records for hours without metrics.

@@ -144,7 +144,7 @@ impl Reader {
         }
         scrape.is_cut = !samples.has_ended();
         scrape.statuses = statuses.into_statuses();
-        if scrape.role().is_some_and(|role| &**role != "Leader") {
+        if scrape.is_leader() == Some(false) {
             scrape.samples.retain(|sample| !names::is_of_leader(&sample.name));
         }
         if self.options.is_standard {

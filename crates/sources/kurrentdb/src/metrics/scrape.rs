@@ -37,6 +37,11 @@ impl Scrape {
     pub fn role(&self) -> Option<&Name> {
         self.statuses.iter().find(|status| &*status.name == "Node").map(|status| &status.status)
     }
+
+    /// Returns whether the node reports itself as the leader; `None` without a role. That is more recent than its gossip.
+    pub(crate) fn is_leader(&self) -> Option<bool> {
+        self.role().map(|role| &**role == "Leader")
+    }
 }
 
 /// The last status of a component of the server.
