@@ -15,7 +15,7 @@ use tidegate_event::Name;
 pub struct Inputs {
     /// `None`: all metrics.
     metrics: Option<BTreeSet<Name>>,
-    marker: Option<&'static str>,
+    markers: BTreeSet<&'static str>,
     has_logs: bool,
     is_passive: bool,
 }
@@ -23,7 +23,7 @@ pub struct Inputs {
 impl Inputs {
     /// Selects all samples and log records.
     pub fn all() -> Self {
-        Self { metrics: None, marker: None, has_logs: true, is_passive: false }
+        Self { metrics: None, markers: BTreeSet::new(), has_logs: true, is_passive: false }
     }
 
     /// Receives all log records, and the samples that others select, without requesting any.
@@ -37,12 +37,12 @@ impl Inputs {
     /// Returns whether sources must send all samples with this name.
     #[doc(hidden)]
     pub fn requires_metric(&self, name: &str) -> bool {
-        self.metrics.as_ref().is_none_or(|metrics| metrics.contains(name)) || self.marker == Some(name)
+        self.metrics.as_ref().is_none_or(|metrics| metrics.contains(name)) || self.markers.contains(name)
     }
 
     /// Selects no samples and no log records.
     pub fn none() -> Self {
-        Self { metrics: Some(BTreeSet::new()), marker: None, has_logs: false, is_passive: false }
+        Self { metrics: Some(BTreeSet::new()), markers: BTreeSet::new(), has_logs: false, is_passive: false }
     }
 
     /// Adds the samples with exactly these names.
@@ -55,8 +55,9 @@ impl Inputs {
 
     /// Adds the samples with which sources mark an end. They are no metric, so [`metrics`](Self::metrics) omits the name.
     #[doc(hidden)]
-    pub fn with_marker(self, name: &'static str) -> Self {
-        Self { marker: Some(name), ..self }
+    pub fn with_marker(mut self, name: &'static str) -> Self {
+        self.markers.insert(name);
+        self
     }
 
     /// Adds the inputs of another detector.
@@ -64,7 +65,7 @@ impl Inputs {
         let metrics = self.metrics.zip(other.metrics).map(|(own, others)| own.into_iter().chain(others).collect());
         Self {
             metrics,
-            marker: self.marker.or(other.marker),
+            markers: &self.markers | &other.markers,
             has_logs: self.has_logs || other.has_logs,
             is_passive: self.is_passive || other.is_passive,
         }
@@ -89,5 +90,16 @@ impl Inputs {
     /// Returns whether log records are selected.
     pub fn has_logs(&self) -> bool {
         self.has_logs
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn union_keeps_the_markers_of_both_detectors() {
+        let both = Inputs::none().with_marker("one").union(Inputs::none().with_marker("other"));
+        assert!(both.has_metric("one") && both.has_metric("other") && !both.has_metric("third"));
     }
 }

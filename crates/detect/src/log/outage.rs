@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
-use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal, View};
+use tidegate_event::{Event, LogRecord, Presence, Resource, Severity, Signal};
 
 use super::{Clock, LoggedIssue, MAX_NODES, is_from_database, quote};
 use crate::clock::to_ms;
@@ -10,7 +10,7 @@ use crate::common::Common;
 use crate::figure::{duration, on};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
-use crate::{Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
+use crate::{ClusterRound, ClusterRounds, Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
 /// Implements the builder and the detector of a kind of outage, which differ only in the lines that open an issue.
 /// `$problem` receives each line, and the field `$state` if there is one.
@@ -80,6 +80,7 @@ pub(super) struct Outages {
     /// What the lines report, such as `fatal error`.
     subject: &'static str,
     pub(super) nodes: Resources<LoggedIssue>,
+    rounds: ClusterRounds,
 }
 
 #[derive(Debug, Clone)]
@@ -119,13 +120,13 @@ impl Settings {
         }
         self.common.check()?;
         let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
-        Ok(Outages { settings: self, subject, nodes })
+        Ok(Outages { settings: self, subject, nodes, rounds: ClusterRounds::default() })
     }
 }
 
 impl Outages {
     pub(super) fn inputs() -> Inputs {
-        Inputs::none().with_logs().with_metrics([UP_TIME])
+        ClusterRounds::inputs().with_logs().with_metrics([UP_TIME])
     }
 
     /// Processes a signal. `problem` returns whether a line opens an issue if the database wrote it.
@@ -135,6 +136,11 @@ impl Outages {
         problem: impl FnOnce(&LogRecord) -> Option<Problem>,
         findings: &mut Vec<Finding>,
     ) {
+        if !self.nodes.is_empty()
+            && let Some(round) = self.rounds.observe(signal)
+        {
+            return self.gossip(&round, findings);
+        }
         match signal {
             // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
             Signal::Event(Event::Log(record)) => match problem(record) {
@@ -149,7 +155,6 @@ impl Outages {
                     self.runs(&self.nodes.logged_name(&sample.resource), sample.at, Clock::Agent, findings);
                 }
             }
-            Signal::Views(views) if !self.nodes.is_empty() => self.gossip(views, findings),
             other => self.nodes.observe(other, findings),
         }
     }
@@ -174,10 +179,10 @@ impl Outages {
     }
 
     /// Each node that responds with its own state is running.
-    fn gossip(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        let responded = |view: &View| view.own_member().is_some_and(|member| member.alive);
-        for node in views.nodes.iter().filter(|node| node.view.as_ref().is_ok_and(responded)) {
-            let resource = views.resource.clone().with_node(node.node.clone());
+    fn gossip(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
+        let ClusterRound { views, state, .. } = round;
+        for node in state.nodes.iter().filter(|node| node.presence == Presence::Up && node.state.is_some()) {
+            let resource = views.resource.clone().with_node(node.name.clone());
             self.runs(&self.nodes.logged_name(&resource), views.at, Clock::Agent, findings);
         }
     }
