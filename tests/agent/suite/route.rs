@@ -117,6 +117,18 @@ fn check_warns_about_own_issues_without_a_route() {
 }
 
 #[test]
+fn clusters_that_lose_the_same_issues_share_a_warning() {
+    let source = |number| {
+        format!(
+            "[[source]]\ntype = 'kurrentdb'\nname = 'c{number}'\ncluster = 'c{number}'\nnodes = ['http://127.0.0.1:1']\n"
+        )
+    };
+    let text = Site::new(&[CONFIG.to_owned(), (0..7).map(source).collect()].concat()).succeed(&["check"]);
+    assert_contains(&text, &["no integration receives these issues of clusters c0, c1, c2, c3, c4 and 2 more: "]);
+    assert_eq!(text.matches("these issues of cluster").count(), 1, "{text}");
+}
+
+#[test]
 fn check_warns_about_a_chain_without_a_first_step() {
     let pager = format!("{PAGER}escalate_after = \"15m\"\n");
     let chat = "[[integration]]\nname = \"chat\"\nsink = \"console\"\n";

@@ -16,10 +16,10 @@ use tidegate::sinks::console::escape;
 use crate::report::chains;
 use crate::report::route::{labelled, own_issue};
 
-/// The most kinds that a warning names.
-const MAX_KINDS: usize = 5;
+/// The most kinds, and the most clusters, that a warning names.
+const MAX_NAMES: usize = 5;
 
-/// Returns a warning for each cluster, and for tidegate itself, with kinds of issues that are lost at every severity.
+/// Returns the warnings about kinds of issues that are lost at every severity. Clusters with the same kinds share one.
 pub(crate) fn warnings(plan: &Plan) -> String {
     // The central agent reports the problems of a node agent.
     if plan.is_node_agent() && plan.detectors().next().is_none() {
@@ -30,9 +30,17 @@ pub(crate) fn warnings(plan: &Plan) -> String {
         clusters.entry(resource.cluster.as_ref()).or_default().push(resource);
     }
     let mut text = String::new();
+    let mut by_kinds: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
     for (cluster, resources) in clusters {
-        let subject = cluster.map_or_else(|| "without a cluster".to_owned(), |name| format!("of cluster {name}"));
-        warn(&mut text, &subject, &lost(plan, fixed_kinds(plan).chain([SOURCE_UNAVAILABLE]), &resources));
+        let kinds = lost(plan, fixed_kinds(plan).chain([SOURCE_UNAVAILABLE]), &resources);
+        match cluster {
+            Some(name) => _ = by_kinds.entry(kinds).or_default().insert(name),
+            None => warn(&mut text, "without a cluster", &kinds),
+        }
+    }
+    for (kinds, clusters) in by_kinds {
+        let noun = if clusters.len() == 1 { "cluster" } else { "clusters" };
+        warn(&mut text, &format!("of {noun} {}", list(&clusters)), &kinds);
     }
     let refused = plan.accepts_alerts().then_some(ALERTS_REFUSED);
     let of_shard =
@@ -61,13 +69,13 @@ fn lost<'a>(plan: &Plan, kinds: impl IntoIterator<Item = &'a str>, resources: &[
 }
 
 fn warn(text: &mut String, subject: &str, kinds: &BTreeSet<&str>) {
-    if kinds.is_empty() {
-        return;
+    if !kinds.is_empty() {
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "warning: no integration receives these issues {}: {}", escape(subject), list(kinds));
     }
-    let mut names = kinds.iter().copied().take(MAX_KINDS).collect::<Vec<_>>().join(", ");
-    // Writing to a String cannot fail.
-    if kinds.len() > MAX_KINDS {
-        let _ = write!(names, " and {} more", kinds.len() - MAX_KINDS);
-    }
-    let _ = writeln!(text, "warning: no integration receives these issues {}: {names}", escape(subject));
+}
+
+fn list(names: &BTreeSet<&str>) -> String {
+    let first = names.iter().copied().take(MAX_NAMES).collect::<Vec<_>>().join(", ");
+    if names.len() > MAX_NAMES { format!("{first} and {} more", names.len() - MAX_NAMES) } else { first }
 }
