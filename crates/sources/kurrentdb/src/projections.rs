@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tidegate_detect::internal::{MISSED_WRITE, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
-use tidegate_event::{Name, Sample, text};
+use tidegate_event::{Labels, Name, Sample, text};
 
 use self::subsystem::Listing;
 use self::writes::{Signs, Writes};
@@ -282,7 +282,9 @@ fn correct(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origi
                 1.0,
             ));
         }
-        *sample = with_value(sample, f64::from(u8::from(is_current)));
+        if sample.value().to_bits() != f64::from(is_current).to_bits() {
+            *sample = with_value(sample, f64::from(is_current));
+        }
     }
     samples.splice(0..0, faults);
 }
@@ -311,7 +313,11 @@ fn add_work(
             ),
         ];
         let included = values.into_iter().filter(|(metric, _)| reader.includes(metric));
-        work.extend(included.filter_map(|(metric, value)| origin.gauge(metric, &[("projection", name)], value?)));
+        let has_other_labels = sample.labels.iter().count() > 1;
+        let labels =
+            if has_other_labels { Labels::from_iter([("projection", name.clone())]) } else { sample.labels.clone() };
+        let gauges = included.filter_map(|(metric, value)| origin.gauge(metric, &[], value?));
+        work.extend(gauges.map(|gauge| gauge.with_labels(labels.clone())));
         if let Some(status) = transition(projection) {
             work.extend(origin.gauge(
                 "kurrentdb.projection_transition",
@@ -351,14 +357,31 @@ fn position(text: &str) -> Option<f64> {
 
 /// Returns the same sample with another value.
 fn with_value(sample: &Sample, value: f64) -> Sample {
-    let Sample { name, resource, labels, unit, kind, at, .. } = sample.clone();
-    let Ok(changed) = Sample::new(name, resource, value, unit, at) else { return sample.clone() };
-    kind.into_iter().fold(changed.with_labels(labels), Sample::with_kind)
+    let Sample { name, resource, labels, unit, kind, at, audience, .. } = sample.clone();
+    let Ok(mut changed) = Sample::new(name, resource, value, unit, at) else { return sample.clone() };
+    (changed.labels, changed.kind, changed.audience) = (labels, kind, audience);
+    changed
 }
 
 #[cfg(test)]
 mod tests {
+    use tidegate_event::Resource;
+    use tidegate_event::internal::Audience;
+
     use super::*;
+
+    #[test]
+    fn a_corrected_status_stays_hidden_from_sinks_that_get_the_original_name() {
+        let origin = Origin { resource: &Resource::new(), at: chrono::DateTime::UNIX_EPOCH };
+        let mut status = origin.gauge(STATUS, &[("projection", "totals"), ("status", "Running")], 1.0).expect("finite");
+        status.audience = Audience::Detectors;
+        let mut samples = vec![status];
+        correct(&mut samples, &[("totals", &serde_json::json!({ "status": "Stopped" }))].into(), origin);
+        assert_eq!(
+            samples.iter().map(|one| (one.value(), one.audience)).collect::<Vec<_>>(),
+            [(0.0, Audience::Detectors)]
+        );
+    }
 
     #[test]
     fn converts_each_kind_of_position() {
