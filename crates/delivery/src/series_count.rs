@@ -38,7 +38,7 @@ impl SeriesCount {
             let mut hasher = FixedState::with_seed(metric).build_hasher();
             match profile.series_price().and_then(|price| price.labels.as_ref()) {
                 Some(labels) => labels.iter().for_each(|label| sample.labels.value(label).hash(&mut hasher)),
-                None => sample.labels.hash(&mut hasher),
+                None => sample.labels.digest().hash(&mut hasher),
             }
             self.insert(hasher.finish());
         }

@@ -1,7 +1,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
+use std::hash::BuildHasher;
 use std::sync::Arc;
 
+use foldhash::quality::FixedState;
 use serde::{Deserialize, Serialize};
 
 use crate::Name;
@@ -18,6 +20,7 @@ pub struct Labels {
 struct Pairs {
     /// The size of `sorted` with its texts. Cached, because every queue reads it.
     bytes: usize,
+    digest: u64,
     sorted: Box<[(Name, Name)]>,
 }
 
@@ -42,6 +45,13 @@ impl Labels {
         format!("{hash:016x}")
     }
 
+    /// Returns a hash of the labels in constant time. It is not stable across versions, and collisions can be crafted.
+    #[doc(hidden)]
+    #[inline]
+    pub fn digest(&self) -> u64 {
+        self.pairs.as_ref().map_or(0, |pairs| pairs.digest)
+    }
+
     /// Returns whether there are no labels.
     pub fn is_empty(&self) -> bool {
         self.pairs.is_none()
@@ -54,10 +64,12 @@ impl Labels {
     }
 
     /// Returns the value of a label.
+    #[inline]
     pub fn value(&self, name: &str) -> Option<&Name> {
         self.iter().find(|(candidate, _)| &***candidate == name).map(|(_, value)| value)
     }
 
+    #[inline]
     pub(crate) fn text_bytes(&self) -> usize {
         self.pairs.as_ref().map_or(0, |pairs| pairs.bytes)
     }
@@ -69,8 +81,12 @@ impl Labels {
     }
 
     fn from_sorted(sorted: Vec<(Name, Name)>) -> Self {
+        if sorted.is_empty() {
+            return Self::new();
+        }
         let bytes = sorted.iter().map(|(name, value)| 2 * size_of::<Name>() + name.len() + value.len()).sum();
-        Self { pairs: (!sorted.is_empty()).then(|| Arc::new(Pairs { bytes, sorted: sorted.into() })) }
+        let digest = FixedState::default().hash_one(&sorted);
+        Self { pairs: Some(Arc::new(Pairs { bytes, digest, sorted: sorted.into() })) }
     }
 }
 

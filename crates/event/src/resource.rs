@@ -45,6 +45,7 @@ impl Resource {
     }
 
     /// Returns the node or cluster that the part belongs to.
+    #[inline]
     pub fn without_part(&self) -> Self {
         Self { part: None, ..self.clone() }
     }
@@ -66,7 +67,19 @@ impl Resource {
                 && within(&self.part, &other.part))
     }
 
+    /// Returns whether it has the same cluster and node as `other`. It is fast for clones, which share their names.
+    #[doc(hidden)]
+    #[inline]
+    pub fn has_same_node(&self, other: &Self) -> bool {
+        let is_same = |one: &Option<Name>, other: &Option<Name>| match (one, other) {
+            (Some(one), Some(other)) => Arc::ptr_eq(one, other) || one == other,
+            (one, other) => one.is_none() && other.is_none(),
+        };
+        is_same(&self.cluster, &other.cluster) && is_same(&self.node, &other.node)
+    }
+
     /// Returns the bytes of its names, without regard to sharing.
+    #[inline]
     pub(crate) fn text_bytes(&self) -> usize {
         [&self.cluster, &self.node, &self.part].into_iter().flatten().map(|name| name.len()).sum()
     }

@@ -145,6 +145,7 @@ impl Sample {
         self.value
     }
 
+    #[inline]
     pub(crate) fn text_bytes(&self) -> usize {
         self.name.len() + self.resource.text_bytes() + self.labels.text_bytes() + self.unit.len()
     }

@@ -1,9 +1,10 @@
 use std::cell::RefCell;
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::mem;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use chrono::{DateTime, Utc};
-use foldhash::HashSet;
+use foldhash::{HashMap, HashSet};
 use tidegate_event::internal::{METRIC_LABEL, SERIES_ENDED};
 use tidegate_event::{Labels, Name, Resource, Sample};
 
@@ -12,43 +13,45 @@ use tidegate_event::{Labels, Name, Resource, Sample};
 /// Responses usually have the same series in the same order. Then it neither allocates nor hashes.
 #[derive(Debug, Default)]
 pub struct SeriesTracker {
-    /// The series of the current response up to `position`, followed by those of the previous one.
-    series: Vec<Series>,
+    /// The cluster and the node of its first sample.
+    target: Option<Resource>,
+    previous: Arc<List>,
+    /// The number of samples in the current response.
     position: usize,
-    /// The series of the previous response whose position has another series now.
-    replaced: Vec<Series>,
+    /// The series of the current response. It stays empty while they are those of the previous one.
+    current: List,
 }
 
-#[derive(Debug, PartialEq, Eq, Hash)]
+type List = Vec<Arc<Series>>;
+
+#[derive(Debug, PartialEq, Eq)]
 struct Series {
-    /// Shared between targets.
-    metric: Arc<Metric>,
-    /// Shared between neighbours.
-    resource: Arc<Resource>,
-}
-
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct Metric {
     name: Name,
     labels: Labels,
+    part: Option<Name>,
+    /// Its cluster and node, unless they are those of the target.
+    other_node: Option<Box<Resource>>,
 }
 
+// Targets that run the same program have nearly the same series, and often the same list.
 thread_local! {
-    /// The metrics of all trackers. Targets that run the same program have nearly the same.
-    static METRICS: RefCell<HashSet<Arc<Metric>>> = RefCell::default();
+    static SERIES: RefCell<HashSet<Arc<Series>>> = RefCell::default();
+    /// By their hash.
+    static LISTS: RefCell<HashMap<u64, Weak<List>>> = RefCell::default();
 }
 
 impl SeriesTracker {
     /// Adds the next sample of the current response.
     pub fn add(&mut self, sample: &Sample) {
-        if !self.series.get(self.position).is_some_and(|series| series.has(sample)) {
-            let neighbour = self.series.get(self.position.saturating_sub(1)).map(|series| &series.resource);
-            let shared = neighbour.filter(|resource| ***resource == sample.resource).cloned();
-            let resource = shared.unwrap_or_else(|| Arc::new(sample.resource.clone()));
-            let new = Series { metric: Metric::shared(sample), resource };
-            match self.series.get_mut(self.position) {
-                Some(old) => self.replaced.push(mem::replace(old, new)),
-                None => self.series.push(new),
+        let target = self.target.get_or_insert_with(|| sample.resource.without_part());
+        match self.previous.get(self.position).filter(|series| series.has(sample, target)) {
+            Some(_) if self.current.is_empty() => {}
+            Some(known) => self.current.push(Arc::clone(known)),
+            None => {
+                if self.current.is_empty() {
+                    self.current.extend(self.previous.iter().take(self.position).cloned());
+                }
+                self.current.push(Series::shared(sample, target));
             }
         }
         self.position += 1;
@@ -56,51 +59,79 @@ impl SeriesTracker {
 
     /// Ends the current response, and returns a sample `tidegate.series_ended` for each series that has ended.
     pub fn finish(&mut self, at: DateTime<Utc>) -> Vec<Sample> {
-        let mut candidates = mem::take(&mut self.replaced);
-        candidates.extend(self.series.drain(mem::take(&mut self.position)..));
-        // The list grows by doubling, and stays for as long as the target.
-        self.series.shrink_to_fit();
-        if candidates.is_empty() {
-            return Vec::new();
+        let (count, mut current) = (mem::take(&mut self.position), mem::take(&mut self.current));
+        if current.is_empty() {
+            if count == self.previous.len() {
+                return Vec::new();
+            }
+            current.extend(self.previous.iter().take(count).cloned());
         }
-        let mut seen: HashSet<&Series> = self.series.iter().collect();
-        let ended = candidates.iter().filter(|series| seen.insert(series));
-        ended.filter_map(|series| series.marker(at)).collect()
+        let previous = mem::replace(&mut self.previous, shared_list(current));
+        let mut seen: HashSet<&Arc<Series>> = self.previous.iter().collect();
+        let ended = previous.iter().filter(|series| seen.insert(series));
+        ended.filter_map(|series| series.marker(self.target.as_ref()?, at)).collect()
     }
 }
 
-impl Metric {
-    fn shared(sample: &Sample) -> Arc<Self> {
-        let metric = Self { name: sample.name.clone(), labels: sample.labels.clone() };
-        METRICS.with_borrow_mut(|metrics| {
-            if let Some(known) = metrics.get(&metric) {
-                return Arc::clone(known);
-            }
-            if metrics.len() == metrics.capacity() {
-                metrics.retain(|metric| Arc::strong_count(metric) > 1);
-                // With this much room, the searches for unused metrics take constant time for each new one.
-                metrics.reserve(metrics.len());
-            }
-            let metric = Arc::new(metric);
-            metrics.insert(Arc::clone(&metric));
-            metric
-        })
-    }
+fn shared_list(mut list: List) -> Arc<List> {
+    LISTS.with_borrow_mut(|lists| {
+        let hash = lists.hasher().hash_one(&list);
+        if let Some(known) = lists.get(&hash).and_then(Weak::upgrade).filter(|known| **known == list) {
+            return known;
+        }
+        if lists.len() == lists.capacity() {
+            lists.retain(|_, list| list.strong_count() > 0);
+            lists.reserve(lists.len());
+        }
+        list.shrink_to_fit();
+        let list = Arc::new(list);
+        lists.insert(hash, Arc::downgrade(&list));
+        list
+    })
 }
 
 impl Series {
-    fn has(&self, sample: &Sample) -> bool {
-        let Metric { name, labels } = &*self.metric;
-        (Arc::ptr_eq(name, &sample.name) || *name == sample.name)
-            && *labels == sample.labels
-            && *self.resource == sample.resource
+    fn shared(sample: &Sample, target: &Resource) -> Arc<Self> {
+        let Sample { name, labels, resource, .. } = sample;
+        let other_node = (!resource.has_same_node(target)).then(|| Box::new(resource.without_part()));
+        let series = Self { name: name.clone(), labels: labels.clone(), part: resource.part.clone(), other_node };
+        SERIES.with_borrow_mut(|all| {
+            if let Some(known) = all.get(&series) {
+                return Arc::clone(known);
+            }
+            if all.len() == all.capacity() {
+                all.retain(|series| Arc::strong_count(series) > 1);
+                // With this much room, the searches for unused series take constant time for each new one.
+                all.reserve(all.len());
+            }
+            let series = Arc::new(series);
+            all.insert(Arc::clone(&series));
+            series
+        })
     }
 
-    fn marker(&self, at: DateTime<Utc>) -> Option<Sample> {
-        let labels = self.metric.labels.iter().map(|(name, value)| (name.clone(), value.clone()));
-        let labels = labels.chain([(METRIC_LABEL.into(), self.metric.name.clone())]).collect();
-        let marker = Sample::new(SERIES_ENDED, Resource::clone(&self.resource), 1.0, "1", at).ok()?;
-        Some(marker.with_labels(labels))
+    fn has(&self, sample: &Sample, target: &Resource) -> bool {
+        (Arc::ptr_eq(&self.name, &sample.name) || self.name == sample.name)
+            && self.labels == sample.labels
+            && self.part == sample.resource.part
+            && self.node(target).has_same_node(&sample.resource)
+    }
+
+    fn node<'a>(&'a self, target: &'a Resource) -> &'a Resource {
+        self.other_node.as_deref().unwrap_or(target)
+    }
+
+    fn marker(&self, target: &Resource, at: DateTime<Utc>) -> Option<Sample> {
+        let labels = self.labels.iter().map(|(name, value)| (name.clone(), value.clone()));
+        let labels = labels.chain([(METRIC_LABEL.into(), self.name.clone())]).collect();
+        let resource = Resource { part: self.part.clone(), ..self.node(target).clone() };
+        Some(Sample::new(SERIES_ENDED, resource, 1.0, "1", at).ok()?.with_labels(labels))
+    }
+}
+
+impl Hash for Series {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.name, self.labels.digest(), &self.part, &self.other_node).hash(hasher);
     }
 }
 
@@ -144,7 +175,21 @@ mod tests {
                 tracker.finish(DateTime::UNIX_EPOCH);
             }
         }
-        assert!(Arc::ptr_eq(&trackers[0].series[0].metric, &trackers[1].series[0].metric));
-        assert!(METRICS.with_borrow(HashSet::len) < 20);
+        assert!(Arc::ptr_eq(&trackers[0].previous, &trackers[1].previous));
+        assert!(SERIES.with_borrow(HashSet::len) < 20 && LISTS.with_borrow(HashMap::len) < 20);
+    }
+
+    #[test]
+    fn markers_name_the_node_of_their_series_although_targets_share_a_list() {
+        let at = DateTime::UNIX_EPOCH;
+        for nodes in [["a", "c"], ["b", "c"]] {
+            let mut tracker = SeriesTracker::default();
+            for node in nodes {
+                tracker.add(&Sample::new("up", Resource::new().with_node(node), 1.0, "1", at).expect("finite"));
+            }
+            assert_eq!(tracker.finish(at), []);
+            let ended: Vec<Resource> = tracker.finish(at).into_iter().map(|marker| marker.resource).collect();
+            assert_eq!(ended, nodes.map(|node| Resource::new().with_node(node)));
+        }
     }
 }

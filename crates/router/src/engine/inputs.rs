@@ -157,6 +157,10 @@ fn forwarded_sample(signal: &Signal) -> Option<&Sample> {
 
 /// Counts the forwarded samples at the start of `signals` that share the name and resource of `first`.
 fn count_same_metric(first: &Sample, signals: &[Signal]) -> usize {
-    let is_same = |sample: &&Sample| Arc::ptr_eq(&sample.name, &first.name) && sample.resource == first.resource;
+    let is_same = |Sample { name, resource, .. }: &&Sample| {
+        Arc::ptr_eq(name, &first.name)
+            && resource.has_same_node(&first.resource)
+            && resource.part == first.resource.part
+    };
     signals.iter().map_while(forwarded_sample).take_while(is_same).count()
 }
