@@ -1,9 +1,11 @@
 //! The essential metrics: a few gauges that an operator can chart without further calculation.
 
+use std::cell::RefCell;
+
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX};
-use tidegate_event::{ClusterState, Labels, Presence, Resource, Sample, SampleKind};
+use tidegate_event::{ClusterState, Labels, Name, Presence, Resource, Sample, SampleKind};
 
 use crate::kinds::FigureInput;
 use crate::kinds::metrics::CONSUMER_LAG;
@@ -14,6 +16,11 @@ const MAX_SUBJECTS: usize = 100_000;
 const LONGEST_PAUSE: TimeDelta = TimeDelta::minutes(15);
 /// The last event number of a deleted stream is `i64::MAX`.
 const DELETED: f64 = 9e18;
+
+thread_local! {
+    /// The full name and the unit that the samples of a metric share, by its short name and its unit.
+    static NAMES: RefCell<HashMap<[&'static str; 2], (Name, Name)>> = RefCell::default();
+}
 
 /// Derives the essential metrics from the samples of sources, and from their [`Ratios`](crate::Ratios).
 #[derive(Debug, Default)]
@@ -106,10 +113,10 @@ fn add_roles(state: &ClusterState, carrier: &Sample, out: &mut Vec<Sample>) {
     }
 }
 
-fn gauge(name: &str, resource: Resource, value: f64, unit: &str, at: DateTime<Utc>) -> Option<Sample> {
-    let mut sample = Sample::new([ESSENTIAL_PREFIX, name].concat(), resource, value, unit, at).ok()?;
-    sample.kind = Some(SampleKind::Gauge);
-    Some(sample)
+fn gauge(name: &'static str, resource: Resource, value: f64, unit: &'static str, at: DateTime<Utc>) -> Option<Sample> {
+    let create = || ([ESSENTIAL_PREFIX, name].concat().into(), unit.into());
+    let (name, unit) = NAMES.with_borrow_mut(|names| names.entry([name, unit]).or_insert_with(create).clone());
+    Some(Sample::new(name, resource, value, unit, at).ok()?.with_kind(SampleKind::Gauge))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::set_within_limit;
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
+pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};

@@ -62,6 +62,7 @@
 //! projection or a volume, closes when its source lists the subjects without it.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod by_cluster;
 mod clock;
 mod cluster;
 mod common;

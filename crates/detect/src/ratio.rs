@@ -1,7 +1,7 @@
-use std::collections::HashMap;
 use std::time::Duration;
 
 use foldhash::fast::FixedState;
+use indexmap::IndexMap;
 use tidegate_event::{Event, Name, Resource, Sample, Signal};
 
 use crate::pair::Pair;
@@ -27,7 +27,7 @@ struct Rule {
     numerator: &'static str,
     denominator: &'static str,
     unit: Name,
-    pairs: HashMap<Resource, Pair, FixedState>,
+    pairs: IndexMap<Resource, Pair, FixedState>,
 }
 
 impl Ratios {
@@ -59,7 +59,7 @@ impl Ratios {
 
 impl Rule {
     fn new(name: &str, numerator: &'static str, denominator: &'static str) -> Self {
-        Self { name: name.into(), numerator, denominator, unit: "1".into(), pairs: HashMap::default() }
+        Self { name: name.into(), numerator, denominator, unit: "1".into(), pairs: IndexMap::default() }
     }
 
     fn observe(&mut self, sample: &Sample) -> Option<Sample> {
@@ -77,14 +77,14 @@ impl Rule {
 
     /// Returns the state of `resource`.
     fn pair(&mut self, resource: &Resource) -> Option<&mut Pair> {
-        if !self.pairs.contains_key(resource) {
+        let position = self.pairs.get_index_of(resource).unwrap_or_else(|| {
             if self.pairs.len() >= MAX_RESOURCES {
                 // Start again: each resource loses one sample at most, because all are measured within a minute.
                 self.pairs.clear();
             }
-            self.pairs.insert(resource.clone(), Pair::default());
-        }
-        self.pairs.get_mut(resource)
+            self.pairs.insert_full(resource.clone(), Pair::default()).0
+        });
+        self.pairs.get_index_mut(position).map(|(_, pair)| pair)
     }
 }
 

@@ -74,6 +74,13 @@ pub(crate) struct Tracked<T> {
     pause: Pause,
     /// When the last measurement was received, by the clock of the ticks.
     received_at: i64,
+    /// Boxed, because there are many resources and few have a problem.
+    problem: Option<Box<Problem>>,
+}
+
+/// The open issue and the missing data of a resource.
+#[derive(Debug, Default)]
+struct Problem {
     /// When the issue opened.
     open: Option<i64>,
     /// The reported reason why the state is unknown.
@@ -81,6 +88,8 @@ pub(crate) struct Tracked<T> {
     /// The cause to close the issue with, if the source has listed its subjects without this one.
     unlisted: Option<&'static str>,
 }
+
+static NO_PROBLEM: Problem = Problem { open: None, unknown: None, unlisted: None };
 
 /// The times of a measurement, in milliseconds.
 #[derive(Debug, Clone, Copy)]
@@ -254,13 +263,13 @@ impl<T: State> Resources<T> {
             if now >= forgotten_at {
                 return None;
             }
-            if !tracked.is_active() && tracked.unlisted.is_none() {
+            if !tracked.is_active() && tracked.problem().unlisted.is_none() {
                 return Some(forgotten_at);
             }
             if now < stale_at {
                 return Some(stale_at);
             }
-            if let Some(cause) = tracked.unlisted {
+            if let Some(cause) = tracked.problem().unlisted {
                 findings.push(finding(&self.kind, resource, Condition::cleared(cause), at));
                 return None;
             }
@@ -278,7 +287,9 @@ impl<T: State> Tracked<T> {
             && let Some(step) = step_back(last, times.at, now)
         {
             self.last = Some(last + step);
-            self.open = self.open.map(|at| at + step);
+            if let Some(at) = self.opened_at() {
+                self.open(at + step);
+            }
             self.state.rewind(step);
         }
         if let Some(last) = self.last.as_mut().filter(|last| **last < times.at)
@@ -294,8 +305,20 @@ impl<T: State> Tracked<T> {
         }
         self.last = Some(times.at);
         self.received_at = times.received_at;
-        self.unlisted = None;
+        self.clear_unlisted();
         true
+    }
+
+    fn problem(&self) -> &Problem {
+        self.problem.as_deref().unwrap_or(&NO_PROBLEM)
+    }
+
+    fn problem_mut(&mut self) -> &mut Problem {
+        self.problem.get_or_insert_default()
+    }
+
+    fn clear_unlisted(&mut self) {
+        self.problem.iter_mut().for_each(|problem| problem.unlisted = None);
     }
 
     /// Records a log line. Lines may arrive in any order, and before the first tick also old ones, since the source
@@ -307,43 +330,43 @@ impl<T: State> Tracked<T> {
     }
 
     pub(crate) fn is_open(&self) -> bool {
-        self.open.is_some()
+        self.opened_at().is_some()
     }
 
     pub(crate) fn opened_at(&self) -> Option<i64> {
-        self.open
+        self.problem().open
     }
 
     pub(crate) fn open(&mut self, at: i64) {
-        self.open = Some(at);
+        self.problem_mut().open = Some(at);
     }
 
     pub(crate) fn close(&mut self) {
-        self.open = None;
+        self.problem.iter_mut().for_each(|problem| problem.open = None);
     }
 
     /// Returns whether there was a measurement or an issue, and no data is missing since.
     pub(crate) fn is_active(&self) -> bool {
-        self.has_data() && self.unknown.is_none()
+        self.has_data() && self.problem().unknown.is_none()
     }
 
     fn has_data(&self) -> bool {
-        self.last.is_some() || self.open.is_some()
+        self.last.is_some() || self.is_open()
     }
 
     /// Notes that there is data again. Returns whether the state was unknown.
     pub(crate) fn clear_unknown(&mut self) -> bool {
-        self.unknown.take().is_some()
+        self.problem.as_mut().is_some_and(|problem| problem.unknown.take().is_some())
     }
 
     /// Notes that the state is unknown. Returns the finding if the reason is new.
     fn mark_unknown(&mut self, kind: &Name, resource: &Resource, why: &str, now: Option<i64>) -> Option<Finding> {
         self.state.reset();
-        if !self.has_data() || self.unknown.as_deref() == Some(why) {
+        if !self.has_data() || self.problem().unknown.as_deref() == Some(why) {
             return None;
         }
-        self.unknown = Some(why.into());
-        let at = now.or(self.last).or(self.open).and_then(DateTime::from_timestamp_millis).unwrap_or_default();
+        self.problem_mut().unknown = Some(why.into());
+        let at = now.or(self.last).or(self.opened_at()).and_then(DateTime::from_timestamp_millis).unwrap_or_default();
         Some(finding(kind, resource, Condition::Unknown { why: why.to_owned() }, at))
     }
 }
@@ -365,15 +388,15 @@ impl<T: State> Subject for Tracked<T> {
         *self = Self::default();
         self.state.resume(issue);
         self.received_at = now.unwrap_or(NEXT_TICK);
-        self.open = Some(issue.opened_at.timestamp_millis());
+        self.open(issue.opened_at.timestamp_millis());
         // The next measurement then replaces the text about missing data.
-        self.unknown = issue.stale.then(|| issue.cause.as_str().into());
+        self.problem_mut().unknown = issue.stale.then(|| issue.cause.as_str().into());
     }
 
     fn gap(&mut self, resource: &Resource, gap: Gap<'_>, kind: &Name, findings: &mut Vec<Finding>) {
         // A source that fails to measure this very resource still has it.
         if resource == gap.resource {
-            self.unlisted = None;
+            self.clear_unlisted();
         }
         findings.extend(self.mark_unknown(kind, resource, gap.why, gap.now));
     }

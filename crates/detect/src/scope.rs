@@ -1,6 +1,10 @@
 use std::borrow::Cow;
 
+use foldhash::HashSet;
 use tidegate_event::{Name, Resource, Sample};
+
+/// The number of [`Parts`] at which their cache starts again.
+const MAX_PARTS: usize = 10_000;
 
 /// Derives the resource of an issue from a sample, whose resource is the node that reported it.
 #[derive(Debug, Clone, Default)]
@@ -12,34 +16,61 @@ pub(crate) struct Scope {
     pub(crate) is_cluster: bool,
 }
 
+/// A cache of the parts of resources. Most nodes have the same queues and projections, so their resources share the names.
+#[derive(Debug, Default)]
+pub(crate) struct Parts {
+    known: HashSet<Name>,
+    buffer: String,
+}
+
 impl Scope {
     /// Returns the resource; `None` if the sample lacks a label.
     #[inline]
-    pub(crate) fn resource<'a>(&self, sample: &'a Sample) -> Option<Cow<'a, Resource>> {
+    pub(crate) fn resource<'a>(&self, sample: &'a Sample, parts: &mut Parts) -> Option<Cow<'a, Resource>> {
         if self.parts.is_empty() && !self.is_cluster {
             return Some(Cow::Borrowed(&sample.resource));
         }
-        let mut resource = sample.resource.clone();
-        if self.is_cluster {
-            resource.node = None;
+        let Resource { cluster, node, part } = &sample.resource;
+        let part = match &self.parts[..] {
+            [] => part.clone(),
+            templates => Some(templates.iter().find_map(|template| parts.fill(template, sample))?),
+        };
+        let node = if self.is_cluster { None } else { node.clone() };
+        Some(Cow::Owned(Resource { cluster: cluster.clone(), node, part }))
+    }
+}
+
+impl Parts {
+    /// Like [`fill`], but returns the shared copy.
+    fn fill(&mut self, template: &str, sample: &Sample) -> Option<Name> {
+        write(template, sample, &mut self.buffer)?;
+        if let Some(known) = self.known.get(&*self.buffer) {
+            return Some(known.clone());
         }
-        if !self.parts.is_empty() {
-            resource.part = Some(self.parts.iter().find_map(|template| fill(template, sample))?.into());
+        if self.known.len() >= MAX_PARTS {
+            self.known.clear();
         }
-        Some(Cow::Owned(resource))
+        let part = Name::from(&*self.buffer);
+        self.known.insert(part.clone());
+        Some(part)
     }
 }
 
 /// Replaces each `{label}` in `template` by its value. As in Prometheus, an empty label is a missing one.
 pub(crate) fn fill(template: &str, sample: &Sample) -> Option<String> {
+    let mut text = String::new();
+    write(template, sample, &mut text).map(|()| text)
+}
+
+fn write(template: &str, sample: &Sample, text: &mut String) -> Option<()> {
     let mut pieces = template.split('{');
-    let mut text = pieces.next()?.to_owned();
+    pieces.next()?.clone_into(text);
     for piece in pieces {
         let (label, rest) = piece.split_once('}')?;
         text.push_str(sample.labels.value(label).filter(|value| !value.is_empty())?);
         text.push_str(rest);
     }
-    Some(text)
+    Some(())
 }
 
 #[cfg(test)]
@@ -54,7 +85,7 @@ mod tests {
             sample.with_labels([("group", "billing"), ("stream", "orders"), ("range", "")].into_iter().collect());
         let resource = |parts: &[&str], is_cluster| {
             let scope = Scope { parts: parts.iter().copied().map(Into::into).collect(), is_cluster };
-            scope.resource(&sample).map(Cow::into_owned)
+            scope.resource(&sample, &mut Parts::default()).map(Cow::into_owned)
         };
         assert_eq!(resource(&[], false), Some(node("a")));
         assert_eq!(resource(&[], true), Some(cluster()));

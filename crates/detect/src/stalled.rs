@@ -11,7 +11,7 @@ use crate::internal::waiting_to_close;
 use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
-use crate::scope::Scope;
+use crate::scope::{Parts, Scope};
 use crate::{
     BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, PendingIssue,
     Threshold,
@@ -59,6 +59,7 @@ const MAX_CONSUMERS: usize = 100_000;
 pub struct Stalled {
     settings: StalledBuilder,
     scope: Scope,
+    parts: Parts,
     consumers: Resources<Consumer>,
     services: Services,
     /// The detector for all projections together.
@@ -151,7 +152,14 @@ impl StalledBuilder {
         let scope = Scope { parts: vec![self.subject.part.into()], is_cluster: true };
         let consumers = Resources::new(self.subject.kind, self.common.stale_after, MAX_CONSUMERS);
         let subsystem = (self.subject.consumer == Kind::Projection).then(|| subsystem::threshold(&self)).transpose()?;
-        Ok(Stalled { settings: self, scope, consumers, services: Services::default(), subsystem })
+        Ok(Stalled {
+            settings: self,
+            scope,
+            parts: Parts::default(),
+            consumers,
+            services: Services::default(),
+            subsystem,
+        })
     }
 }
 
@@ -170,7 +178,7 @@ impl Stalled {
         let Some(metric) = metrics::index(&sample.name) else {
             return self.consumers.observe_list(self.settings.subject.list, sample, findings);
         };
-        let Some(resource) = self.scope.resource(sample) else { return };
+        let Some(resource) = self.scope.resource(sample, &mut self.parts) else { return };
         let open_after = to_ms(self.settings.open_after);
         let kind = self.settings.subject.consumer;
         let is_in_incident = self.services.is_in_incident(&resource);

@@ -1,7 +1,7 @@
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use foldhash::HashMap;
 use tidegate_event::figure::time;
 use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
@@ -12,6 +12,7 @@ use crate::list::List;
 use crate::pair::Quotient;
 use crate::remedy::Remedy;
 use crate::resources::{Resources, Tracked};
+use crate::scope::Parts;
 use crate::sequence::Rules;
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use measure::Part;
@@ -74,8 +75,9 @@ pub struct Threshold {
     list: Option<&'static List>,
     subject: String,
     series: Resources<Series>,
+    parts: Parts,
     /// The common denominator of each cluster.
-    common: BTreeMap<Option<Name>, f64>,
+    common: HashMap<Option<Name>, f64>,
 }
 
 impl Threshold {
@@ -114,7 +116,7 @@ impl Threshold {
         if part == Part::Common {
             return self.common_denominator(sample, findings);
         }
-        let Some(resource) = self.measure.resource(sample) else { return };
+        let Some(resource) = self.measure.resource(sample, &mut self.parts) else { return };
         let at = sample.at.timestamp_millis();
         let common = if self.common.is_empty() { None } else { self.common.get(&sample.resource.cluster).copied() };
         let measured = self.series.update(&resource, at, |series, times| {

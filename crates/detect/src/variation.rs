@@ -7,7 +7,7 @@ use std::panic::RefUnwindSafe;
 use tidegate_event::{IssueKey, Resource, Sample};
 
 use crate::list::{CONNECTOR, PROJECTION, QUEUE, SUBSCRIPTION};
-use crate::scope::Scope;
+use crate::scope::{Parts, Scope};
 
 /// The settings that apply to each resource.
 pub trait Variation: Debug + Send + Sync + RefUnwindSafe {
@@ -28,5 +28,7 @@ pub trait Variation: Debug + Send + Sync + RefUnwindSafe {
 pub fn issue_resources(sample: &Sample) -> impl Iterator<Item = Resource> {
     let parts = [(CONNECTOR, true), (PROJECTION, true), (SUBSCRIPTION, true), (QUEUE, false)];
     let scopes = parts.into_iter().map(|(part, is_cluster)| Scope { parts: vec![part.into()], is_cluster });
-    scopes.chain([Scope::default()]).filter_map(|scope| Some(scope.resource(sample)?.into_owned()))
+    scopes
+        .chain([Scope::default()])
+        .filter_map(|scope| Some(scope.resource(sample, &mut Parts::default())?.into_owned()))
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::Course;
-use tidegate_detect::internal::{CONSUMER_LAG, FAILED_CALLS, Variation};
+use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Variation};
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
 use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
 use tidegate_event::internal::ADVICE;
@@ -103,11 +103,13 @@ impl NodeStatus {
     }
 }
 
+/// A value for each node, by its name.
+type Nodes<T> = ByCluster<Option<Name>, T, MAX_NODES>;
 type Limit = (f64, Option<Arc<dyn Variation>>);
 
 #[derive(Debug, Default)]
 struct State {
-    nodes: BTreeMap<Resource, Node>,
+    nodes: Nodes<Node>,
     rounds: ClusterRounds,
     consumers: Consumers,
     clusters: Clusters,
@@ -133,7 +135,9 @@ impl Readings {
     pub fn nodes(&self, now: DateTime<Utc>) -> Vec<Resource> {
         let mut state = self.lock();
         state.expire(now);
-        state.nodes.keys().cloned().collect()
+        let mut nodes: Vec<_> = state.nodes.keys().map(|(cluster, node)| node_resource(cluster, node)).collect();
+        nodes.sort_unstable();
+        nodes
     }
 
     /// Returns the [`nodes`](Self::nodes), and the resources of the `open` issues. The alerts of other programs have no readings.
@@ -146,7 +150,7 @@ impl Readings {
     /// Returns the state of a node; `None` if there is no recent data.
     pub fn node(&self, resource: &Resource) -> Option<NodeStatus> {
         let state = self.lock();
-        let node = state.nodes.get(resource)?;
+        let node = state.nodes.get(&resource.cluster, &resource.node).filter(|_| resource.part.is_none())?;
         let gossip = node.gossip.as_ref();
         let (failing_since, error) = gossip.and_then(|gossip| gossip.failure.clone()).unzip();
         let last_member = gossip.and_then(|gossip| gossip.member.clone());
@@ -189,7 +193,8 @@ impl Readings {
     /// Returns the time and the result of the last gossip round in the cluster of `resource`.
     pub(crate) fn last_round(&self, resource: &Resource) -> Option<(DateTime<Utc>, Arc<ClusterState>)> {
         self.lock()
-            .nodes_of(resource)
+            .nodes
+            .of(&resource.cluster)
             .find_map(|(_, node)| node.gossip.as_ref().and_then(|last| Some((last.at, last.state.clone()?))))
     }
 
@@ -260,8 +265,8 @@ impl Readings {
     pub(crate) fn remove(&self, resource: &Resource, kept: &[&Resource]) {
         let is_removed = |other: &Resource| resource.covers(other) && !kept.iter().any(|kept| kept.covers(other));
         let mut state = self.lock();
-        state.nodes.retain(|node, _| !is_removed(node));
-        if let Some(node) = state.nodes.get_mut(&resource.without_part()) {
+        state.nodes.retain(|cluster, node, _| !is_removed(&node_resource(cluster, node)));
+        if let Some(node) = state.nodes.get_mut(&resource.cluster, &resource.node) {
             node.series.retain(|_, series| !is_removed(&series.last.resource));
         }
         state.consumers.retire(resource);
@@ -321,7 +326,7 @@ impl Readings {
 
 impl State {
     fn add(&mut self, metric: usize, sample: &Sample) {
-        let Some(node) = self.entry(sample.resource.without_part(), sample.at) else { return };
+        let Some(node) = self.entry(&sample.resource, sample.at) else { return };
         node.at = node.at.max(sample.at);
         let key = (metric, sample.resource.part.clone());
         if let Some(series) = node.series.get_mut(&key) {
@@ -345,8 +350,8 @@ impl State {
         if (views.at - self.swept_at).abs() >= SWEEP {
             self.expire(views.at);
         }
-        for (resource, node) in self.nodes_of(&views.resource) {
-            if views.nodes.iter().all(|polled| resource.node.as_ref() != Some(&polled.node)) {
+        for (name, node) in self.nodes.of_mut(&views.resource.cluster) {
+            if views.nodes.iter().all(|polled| name.as_ref() != Some(&polled.node)) {
                 node.gossip = None;
             }
         }
@@ -354,7 +359,7 @@ impl State {
         self.traces.add_round(&views.resource, &round.state, views.at);
         for polled in &views.nodes {
             let resource = views.resource.clone().with_node(polled.node.clone());
-            let Some(node) = self.entry(resource, views.at) else { continue };
+            let Some(node) = self.entry(&resource, views.at) else { continue };
             // Otherwise each regular round after frequent ones would look like a gap.
             if let Some(lag) = node.series.get_mut(&(NODE_METRICS.len(), None)) {
                 lag.interval = node.pauses.interval();
@@ -378,43 +383,40 @@ impl State {
     fn set_gossip_interval(&mut self, sample: &Sample) {
         let interval = std::time::Duration::try_from_secs_f64(sample.value()).ok();
         let interval = interval.and_then(|interval| TimeDelta::from_std(interval).ok());
-        for (_, node) in self.nodes_of(&sample.resource) {
+        for (_, node) in self.nodes.of_mut(&sample.resource.cluster) {
             node.pauses = Pauses::reported(interval);
         }
     }
 
-    /// Returns the nodes of the cluster of `resource`.
-    fn nodes_of(&mut self, resource: &Resource) -> impl Iterator<Item = (&Resource, &mut Node)> {
-        let first = Resource { cluster: resource.cluster.clone(), ..Resource::new() };
-        self.nodes.range_mut(first..).take_while(|(node, _)| node.cluster == resource.cluster)
-    }
-
     fn series(&self, resource: &Resource, metric: &str) -> Option<&Series> {
-        self.nodes.get(&resource.without_part())?.series.get(&(index(metric)?, resource.part.clone())).map(Box::as_ref)
+        let node = self.nodes.get(&resource.cluster, &resource.node)?;
+        node.series.get(&(index(metric)?, resource.part.clone())).map(Box::as_ref)
     }
 
-    fn entry(&mut self, resource: Resource, at: DateTime<Utc>) -> Option<&mut Node> {
-        if self.nodes.len() >= MAX_NODES && !self.nodes.contains_key(&resource) {
-            if (at - self.swept_at).abs() >= SWEEP {
-                self.expire(at);
-            }
-            if self.nodes.len() >= MAX_NODES {
-                return None;
-            }
+    /// Returns the node of `resource`, which is added if there is room.
+    fn entry(&mut self, resource: &Resource, at: DateTime<Utc>) -> Option<&mut Node> {
+        let Resource { cluster, node, .. } = resource;
+        if self.nodes.is_full() && self.nodes.get(cluster, node).is_none() && (at - self.swept_at).abs() >= SWEEP {
+            self.expire(at);
         }
-        Some(self.nodes.entry(resource).or_insert_with(|| Node { at, ..Node::default() }))
+        self.nodes.get_or_insert(cluster, node, || Node { at, ..Node::default() })
     }
 
     fn expire(&mut self, now: DateTime<Utc>) {
         self.swept_at = now;
-        self.nodes.retain(|_, node| {
+        self.nodes.retain(|_, _, node| {
             node.gossip.take_if(|gossip| gossip.inherited_at.is_some_and(|at| now - at > FIRST_ROUND));
             node.gossip.is_some() || now - node.at <= KEEP
         });
-        self.clusters.expire(now, |node| self.nodes.contains_key(node));
+        self.clusters.expire(now, |node| self.nodes.get(&node.cluster, &node.node).is_some());
         self.consumers.expire(now);
         self.traces.expire(now);
     }
+}
+
+#[expect(clippy::ref_option, reason = "they are the keys of `Nodes`")]
+fn node_resource(cluster: &Option<Name>, node: &Option<Name>) -> Resource {
+    Resource { cluster: cluster.clone(), node: node.clone(), part: None }
 }
 
 /// Returns the position of a metric in [`NODE_METRICS`]. The replication lag follows them.

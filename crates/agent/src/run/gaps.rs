@@ -1,7 +1,7 @@
 //! Measurements that are currently missing, with their causes.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, Utc};
 use tidegate::detect::internal::METRICS_MISSING;
@@ -17,22 +17,22 @@ pub(crate) struct Gaps {
 
 impl Gaps {
     pub(crate) fn now(&self) -> BTreeMap<Resource, String> {
-        self.causes.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.lock().clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Resource, String>> {
+        self.causes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a gap. Returns whether it is new or has a new cause.
     fn add(&self, resource: &Resource, cause: &str) -> bool {
-        let mut causes = self.causes.lock().unwrap_or_else(PoisonError::into_inner);
-        causes.insert(resource.clone(), cause.to_owned()).is_none_or(|before| before != cause)
+        self.lock().insert(resource.clone(), cause.to_owned()).is_none_or(|before| before != cause)
     }
 
     /// Removes the gaps that a measurement closes, and returns them.
-    fn remove(&self, measured: impl FnOnce() -> Vec<Resource>) -> Vec<Resource> {
-        let mut causes = self.causes.lock().unwrap_or_else(PoisonError::into_inner);
-        if causes.is_empty() {
-            return Vec::new();
-        }
-        measured().into_iter().filter(|resource| causes.remove(resource).is_some()).collect()
+    fn remove(&self, mut measured: Vec<Resource>) -> Vec<Resource> {
+        measured.retain(|resource| self.lock().remove(resource).is_some());
+        measured
     }
 }
 
@@ -41,6 +41,8 @@ impl Gaps {
 pub(crate) struct GapWatch {
     gaps: Gaps,
     last: LastMeasured,
+    /// Whether there are gaps. It saves a lock for each signal.
+    has_gaps: bool,
 }
 
 /// The resource and part of the last measurement; a gap clears it. Hundreds of samples or lines in a row share them, and only
@@ -77,19 +79,21 @@ impl Detector for GapWatch {
     fn observe(&mut self, signal: &Signal, _findings: &mut Vec<Finding>) {
         if matches!(signal, Signal::Gap { .. }) {
             self.last = LastMeasured::default();
+        } else if !self.has_gaps {
+            return;
         }
         match signal {
             Signal::Event(Event::Metric(sample)) if *sample.name == *LOGS_READABLE => {
-                self.gaps.remove(|| vec![sample.resource.clone()]);
+                self.gaps.remove(vec![sample.resource.clone()]);
             }
             Signal::Event(Event::Metric(sample)) => {
-                for resource in self.gaps.remove(|| measured(sample, &mut self.last)) {
+                for resource in self.gaps.remove(measured(sample, &mut self.last)) {
                     tracing::warn!(%resource, "measurements are available again");
                 }
             }
             // The source of log files logs its own errors, with the name of the file.
             Signal::Event(Event::Log(record)) => {
-                self.gaps.remove(|| logged(&record.resource, &mut self.last));
+                self.gaps.remove(logged(&record.resource, &mut self.last));
             }
             Signal::Gap { resource, why } if resource.part.as_deref() == Some(LOGS_PART) => {
                 self.gaps.add(resource, why);
@@ -99,6 +103,7 @@ impl Detector for GapWatch {
             }
             _ => {}
         }
+        self.has_gaps = !self.gaps.lock().is_empty();
     }
 
     fn tick(&mut self, _now: DateTime<Utc>, _findings: &mut Vec<Finding>) {}

@@ -100,23 +100,33 @@ impl Course {
 
 impl NodeRecord {
     pub fn new(node: &NodeState, cluster: &ClusterState, at: DateTime<Utc>) -> Self {
-        let role = node.state.as_deref().unwrap_or("Up");
-        let fault = match node.presence {
-            Presence::Dead | Presence::Missing => Some("Dead".to_owned()),
-            Presence::Unreadable => Some("Unreachable".to_owned()),
-            Presence::Unknown => Some("No data".to_owned()),
-            _ if cluster.is_blocked(node) => Some(format!("{role}, blocked")),
-            _ if role == "Leader" && !cluster.leaders.contains(&node.member) => Some("No majority".to_owned()),
-            _ => None,
-        };
-        let is_faulty = fault.is_some() || !matches!(role, "Up" | "Leader" | "Follower" | "ReadOnlyReplica");
         Self {
             at,
             name: node.name.clone(),
-            state: fault.unwrap_or_else(|| role.to_owned()),
-            is_faulty,
+            state: fault(node, cluster).unwrap_or_else(|| role(node).to_owned()),
+            is_faulty: Self::is_faulty(node, cluster),
             version: node.version.clone(),
         }
+    }
+
+    /// Returns whether a node has a fault, or a state in which it does not serve clients.
+    pub fn is_faulty(node: &NodeState, cluster: &ClusterState) -> bool {
+        fault(node, cluster).is_some() || !matches!(role(node), "Up" | "Leader" | "Follower" | "ReadOnlyReplica")
+    }
+}
+
+fn role(node: &NodeState) -> &str {
+    node.state.as_deref().unwrap_or("Up")
+}
+
+fn fault(node: &NodeState, cluster: &ClusterState) -> Option<String> {
+    match node.presence {
+        Presence::Dead | Presence::Missing => Some("Dead".to_owned()),
+        Presence::Unreadable => Some("Unreachable".to_owned()),
+        Presence::Unknown => Some("No data".to_owned()),
+        _ if cluster.is_blocked(node) => Some(format!("{}, blocked", role(node))),
+        _ if role(node) == "Leader" && !cluster.leaders.contains(&node.member) => Some("No majority".to_owned()),
+        _ => None,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Decides whether a kind is watched, from its needs, the data of the sources and the limits of its detector.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use tidegate_event::internal::{Kind, Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Resource};
@@ -13,6 +14,14 @@ use crate::consensus::host;
 
 pub(super) const POLL_ALL: &str = "list all nodes in `nodes`, or set `discover = true`";
 pub(super) const UNREACHABLE: &str = "the advertised addresses cannot be reached from here";
+
+/// The usual supply of a log.
+static UNREAD_LOG: LazyLock<Supply> = LazyLock::new(|| {
+    Shortage::Off.because(
+        "the sources of this cluster do not read the log",
+        "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
+    )
+});
 
 /// The supply of a kind on each resource where it can open.
 type Supplies = BTreeMap<Resource, Supply>;
@@ -102,10 +111,7 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
     let had_log = || scope.parts.get(resource).is_some_and(|part| part.watched.iter().any(Kind::needs_log));
     match need {
         Need::Log(_) if has_log_with_other_name(scope, resource, need) => Supply::Available,
-        Need::Log(_) if scope.is_past_startup || !had_log() => Shortage::Off.because(
-            "the sources of this cluster do not read the log",
-            "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
-        ),
+        Need::Log(_) if scope.is_past_startup || !had_log() => UNREAD_LOG.clone(),
         _ if role == Role::Unpolled => Shortage::Off.because("the source does not poll all nodes", POLL_ALL),
         _ if role == Role::Unreachable => Shortage::Interrupted.because(UNREACHABLE, ""),
         _ if role == Role::Down => Shortage::Interrupted.because("the node does not respond", ""),

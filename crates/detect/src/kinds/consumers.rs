@@ -7,6 +7,7 @@ use tidegate_event::{Name, Resource, Sample};
 
 use super::Trend;
 use super::metrics::CONSUMER_COUNT;
+use crate::by_cluster::ByCluster;
 use crate::stalled::MIN_CHECKPOINT;
 use crate::stalled::metrics::{DELETED, Role, role};
 use crate::{LagReading, list};
@@ -16,13 +17,13 @@ const MAX_CONSUMERS: usize = 50_000;
 /// How long a consumer without new data is listed.
 const KEEP: TimeDelta = TimeDelta::hours(1);
 
-/// The cluster, the stream of a subscription, and the name.
-type Key = (Option<Name>, Option<Name>, Name);
+/// The stream of a subscription, and the name.
+type Key = (Option<Name>, Name);
 
 /// The projections and persistent subscriptions of all clusters, at most 50,000.
 #[derive(Debug, Default)]
 pub struct Consumers {
-    all: BTreeMap<Key, ConsumerStatus>,
+    all: ByCluster<Key, ConsumerStatus, MAX_CONSUMERS>,
     /// The last sample of each consumer with its own checkpoint.
     lags: BTreeMap<Resource, Sample>,
 }
@@ -67,8 +68,8 @@ impl ConsumerStatus {
     /// Returns the part of the resource of its issues.
     pub fn part(&self) -> String {
         match &self.stream {
-            Some(stream) => format!("subscription {} on {stream}", self.name),
-            None => format!("projection {}", self.name),
+            Some(stream) => ["subscription ", &self.name, " on ", stream].concat(),
+            None => ["projection ", &self.name].concat(),
         }
     }
 
@@ -109,7 +110,7 @@ impl Consumers {
 
     /// Returns the consumer that a sample is about.
     pub fn find(&self, sample: &Sample) -> Option<&ConsumerStatus> {
-        self.all.get(&key(sample)?)
+        self.all.get(&sample.resource.cluster, &key(sample)?)
     }
 
     /// Records a sample. Ignores those of other metrics.
@@ -141,14 +142,8 @@ impl Consumers {
             _ => return self.observe_list(sample),
         };
         let Some(key) = key(sample) else { return };
-        if self.all.len() >= MAX_CONSUMERS && !self.all.contains_key(&key) {
-            return;
-        }
-        let consumer = self.all.entry(key).or_insert_with_key(|(_, stream, name)| ConsumerStatus {
-            name: name.clone(),
-            stream: stream.clone(),
-            ..ConsumerStatus::default()
-        });
+        let create = || ConsumerStatus { stream: key.0.clone(), name: key.1.clone(), ..ConsumerStatus::default() };
+        let Some(consumer) = self.all.get_or_insert(&sample.resource.cluster, &key, create) else { return };
         // Only a former leader can be late. An older sample of the same node shows that the clock was set back.
         if sample.at >= consumer.at
             || consumer.node == sample.resource.node
@@ -186,7 +181,7 @@ impl Consumers {
             return;
         }
         if let Some(key) = key(sample) {
-            if let Some(consumer) = self.all.get_mut(&key) {
+            if let Some(consumer) = self.all.get_mut(&sample.resource.cluster, &key) {
                 consumer.listed_at = Some(sample.at);
             }
             return;
@@ -196,41 +191,32 @@ impl Consumers {
                 && consumer.listed_at != Some(sample.at)
                 && consumer.at < sample.at
         };
-        let deleted = self.range(sample.resource.cluster.as_ref()).filter(|(_, consumer)| is_deleted(consumer));
-        for key in deleted.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
-            self.all.remove(&key);
-        }
+        self.all.retain_of(&sample.resource.cluster, |consumer| !is_deleted(consumer));
     }
 
     /// Returns the projections of a cluster by name, then its subscriptions by stream.
     pub fn of_cluster(&self, cluster: Option<&Name>) -> Vec<ConsumerStatus> {
-        self.range(cluster).map(|(_, consumer)| consumer.clone()).collect()
+        self.all.of(&cluster.cloned()).map(|(_, consumer)| consumer.clone()).collect()
     }
 
     /// Forgets the consumers without new data in the hour before `now`.
     pub fn expire(&mut self, now: DateTime<Utc>) {
-        self.all.retain(|_, consumer| now - consumer.at <= KEEP);
+        self.all.retain(|_, _, consumer| now - consumer.at <= KEEP);
         self.lags.retain(|_, sample| now - sample.at <= KEEP);
     }
 
     /// Forgets the consumers of a retired cluster.
     pub fn retire(&mut self, resource: &Resource) {
         self.lags.retain(|consumer, _| !resource.covers(consumer));
-        self.all.retain(|(cluster, ..), _| !resource.covers(&Resource { cluster: cluster.clone(), ..Resource::new() }));
-    }
-
-    fn range(&self, cluster: Option<&Name>) -> impl Iterator<Item = (&Key, &ConsumerStatus)> {
-        let first = (cluster.cloned(), None, Name::default());
-        self.all.range(first..).take_while(move |((other, ..), _)| other.as_ref() == cluster)
+        self.all.retain(|cluster, _, _| !resource.covers(&Resource { cluster: cluster.clone(), ..Resource::new() }));
     }
 }
 
 fn key(sample: &Sample) -> Option<Key> {
-    let cluster = sample.resource.cluster.clone();
     let label = |name| sample.labels.value(name).cloned();
     match label("projection") {
-        Some(name) => Some((cluster, None, name)),
-        None => Some((cluster, Some(label("event_stream_id")?), label("group_name")?)),
+        Some(name) => Some((None, name)),
+        None => Some((Some(label("event_stream_id")?), label("group_name")?)),
     }
 }
 

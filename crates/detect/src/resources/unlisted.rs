@@ -35,8 +35,8 @@ impl<T: State> Resources<T> {
         for resource in self.tracker.select(&owner, |other, tracked| tracked.is_open() && is_entry(other)) {
             self.tracker.update(&resource, |tracked| {
                 if entries.includes(&resource) {
-                    tracked.unlisted = None;
-                } else if tracked.unlisted.replace(cause).is_none() {
+                    tracked.clear_unlisted();
+                } else if tracked.problem_mut().unlisted.replace(cause).is_none() {
                     tracked.received_at = received_at;
                 }
             });
@@ -45,7 +45,7 @@ impl<T: State> Resources<T> {
 
     /// Returns the cause to close the issue of `resource` with, if it is missing in the last list.
     pub(crate) fn unlisted(&self, resource: &Resource) -> Option<&'static str> {
-        self.get(resource)?.unlisted
+        self.get(resource)?.problem().unlisted
     }
 
     /// Removes a resource that no longer exists. Returns the finding that closes its issue.

@@ -1,6 +1,6 @@
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use foldhash::HashMap;
 use tidegate_event::{Name, Severity};
 
 use super::refinements::Refinements;
@@ -12,6 +12,7 @@ use crate::figure::decimal;
 use crate::list::List;
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
+use crate::scope::Parts;
 use crate::sequence::Rules;
 use crate::{DetectError, DetectErrorKind};
 
@@ -176,7 +177,8 @@ impl ThresholdBuilder {
             list: self.list,
             subject: self.subject,
             series: Resources::new(self.kind, self.common.stale_after, self.max_series),
-            common: BTreeMap::new(),
+            parts: Parts::default(),
+            common: HashMap::default(),
         })
     }
 

@@ -3,7 +3,7 @@ use std::borrow::Cow;
 use tidegate_event::{Name, Reading, Resource, Sample};
 
 use crate::pair::{Pair, Quotient};
-use crate::scope::Scope;
+use crate::scope::{Parts, Scope};
 
 const DAY: f64 = 86_400.0;
 
@@ -183,8 +183,8 @@ impl Measure {
 
     /// Returns the resource of the issue.
     #[inline]
-    pub(super) fn resource<'a>(&self, sample: &'a Sample) -> Option<Cow<'a, Resource>> {
-        self.scope.resource(sample)
+    pub(super) fn resource<'a>(&self, sample: &'a Sample, parts: &mut Parts) -> Option<Cow<'a, Resource>> {
+        self.scope.resource(sample, parts)
     }
 
     /// Returns the reason in a sample of [`Part::Reason`] or [`Part::Date`].

@@ -12,13 +12,12 @@ use tidegate_event::{ClusterState, ClusterViews, Name, Presence, Resource, Sampl
 use super::daily::Daily;
 use super::days::KEPT_DAYS;
 use super::meters::{LogMeter, NodeMeters, Timed, Volume};
-use super::{ClusterFigures, KEEP, MAX_NODES, VolumeFigures};
+use super::{ClusterFigures, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
 
 #[derive(Debug, Default)]
 pub(super) struct Clusters {
     all: BTreeMap<Resource, Cluster>,
-    /// Boxed, because half of the room in a map is unused.
-    nodes: BTreeMap<Resource, Box<NodeMeters>>,
+    nodes: Nodes<NodeMeters>,
     pub(super) daily: Daily,
 }
 
@@ -33,9 +32,14 @@ struct Cluster {
 
 impl Clusters {
     pub(super) fn add(&mut self, input: FigureInput, sample: &Sample) {
+        let Resource { cluster, node, .. } = &sample.resource;
         if let FigureInput::Scavenge(is_running) = input {
-            self.daily.add_scavenge(&key(sample.resource.cluster.as_ref()), sample.at, is_running);
-        } else if entry(&mut self.nodes, sample.resource.without_part()).is_some_and(|node| node.add(input, sample)) {
+            self.daily.add_scavenge(&key(cluster.as_ref()), sample.at, is_running);
+        } else if self
+            .nodes
+            .get_or_insert(cluster, node, NodeMeters::default)
+            .is_some_and(|node| node.add(input, sample))
+        {
             self.daily.add_used(&sample.resource, sample.at, sample.value());
         }
     }
@@ -49,7 +53,7 @@ impl Clusters {
         let Some(leader) = state.leader().filter(|leader| leader.presence == Presence::Up) else { return };
         let leading = resource.clone().with_node(leader.name.clone());
         let has_changed = former.as_ref() != Some(&leading) && cluster.log.growth.current(round.at).is_some();
-        if has_changed && let Some(node) = self.nodes.get_mut(&leading) {
+        if has_changed && let Some(node) = self.nodes.get_mut(&leading.cluster, &leading.node) {
             // Its count as a follower is not the rate of the clients, for example while it catches up.
             node.events = Timed::default();
         }
@@ -75,7 +79,8 @@ impl Clusters {
     /// Removes clusters, nodes and volumes.
     pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource) -> bool) {
         self.all.retain(|cluster, _| !is_removed(cluster));
-        self.nodes.retain(|resource, node| {
+        self.nodes.retain(|cluster, name, node| {
+            let resource = &node_resource(cluster, name);
             node.volumes.retain(|volume| !is_removed(&resource.clone().with_part(volume.name.clone())));
             if is_removed(&key(resource.cluster.as_ref())) {
                 // Another source may still measure the machine, but it does not renew these.
@@ -88,19 +93,17 @@ impl Clusters {
 
     /// Removes the unlisted nodes and the empty clusters that have had no data for an hour. Their history stays.
     pub(super) fn expire(&mut self, now: DateTime<Utc>, is_listed: impl Fn(&Resource) -> bool) {
-        self.nodes.retain(|resource, node| {
+        self.nodes.retain(|cluster, name, node| {
             node.expire();
-            now - node.at <= KEEP || is_listed(resource)
+            now - node.at <= KEEP || is_listed(&node_resource(cluster, name))
         });
-        self.all.retain(|resource, cluster| {
-            now - cluster.at <= KEEP
-                || self.nodes.range(resource.clone()..).next().is_some_and(|(node, _)| node.cluster == resource.cluster)
-        });
+        self.all
+            .retain(|resource, cluster| now - cluster.at <= KEEP || self.nodes.of(&resource.cluster).next().is_some());
     }
 
     pub(super) fn figures(&self, name: Option<&Name>, now: DateTime<Utc>) -> ClusterFigures {
         let resource = key(name);
-        let nodes = self.nodes.range(resource.clone()..).take_while(|(node, _)| node.cluster.as_ref() == name);
+        let nodes = self.nodes.of(&resource.cluster);
         let mut figures = ClusterFigures {
             certificate_expires_at: nodes.clone().filter_map(|(_, node)| node.certificate).min(),
             license_expires_at: nodes.clone().filter_map(|(_, node)| node.license).min(),
@@ -108,10 +111,11 @@ impl Clusters {
             ..ClusterFigures::default()
         };
         for (node, meters) in nodes {
+            let node = &node_resource(&resource.cluster, node);
             figures.volumes.extend(meters.volumes.iter().filter_map(|volume| self.volume(node, volume, now)));
         }
         if let Some(cluster) = self.all.get(&resource) {
-            let leader = cluster.leader.as_ref().and_then(|leader| self.nodes.get(leader));
+            let leader = cluster.leader.as_ref().and_then(|leader| self.nodes.get(&leader.cluster, &leader.node));
             figures.events_per_second = leader.and_then(|leader| leader.events.current(now)?.per_second());
             figures.stream_cache_hits = leader.and_then(|leader| leader.cache_hits(now));
             figures.bytes_per_second =

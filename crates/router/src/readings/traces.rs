@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
 use tidegate_delivery::{Course, NodeRecord};
 use tidegate_detect::internal::{COMMIT_WAIT, CONSUMER_LAG, FAILED_CALLS};
 use tidegate_detect::kinds::Consumers;
@@ -23,7 +25,7 @@ const GAP: TimeDelta = TimeDelta::minutes(3);
 #[derive(Debug, Default)]
 pub(super) struct Traces {
     /// By resource and metric.
-    all: HashMap<(Resource, &'static str), Values>,
+    all: IndexMap<(Resource, &'static str), Values, RandomState>,
     /// The leader of each cluster that commits writes.
     leaders: HashMap<Option<Name>, Leader>,
 }
@@ -57,7 +59,7 @@ impl Traces {
     pub(super) fn add_round(&mut self, cluster: &Resource, state: &ClusterState, at: DateTime<Utc>) {
         let live = state.nodes.iter().filter(|node| node.is_alive()).count();
         let waited = if let Commits::Waiting { waited, .. } = state.commits { waited } else { Duration::ZERO };
-        let working = state.nodes.iter().filter(|node| !NodeRecord::new(node, state, at).is_faulty).count();
+        let working = state.nodes.iter().filter(|node| !NodeRecord::is_faulty(node, state)).count();
         self.add(cluster.clone(), (LIVE_NODES, "{node}"), at, working as f64);
         if !state.commits.is_undecided() {
             self.add(cluster.clone(), (COMMIT_WAIT, "s"), at, waited.as_secs() as f64);

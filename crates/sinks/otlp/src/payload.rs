@@ -3,8 +3,11 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::hash::Hash;
 
 use chrono::{DateTime, Utc};
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
 use serde_json::{Map, Value, json};
 use tidegate_event::internal::EncodedLabels;
 use tidegate_event::{Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity};
@@ -69,10 +72,10 @@ pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, Str
     body
 }
 
-/// Returns the items of each key, in the order of the keys.
-fn groups<T: Copy, K: Ord>(items: &[T], key: impl Fn(T) -> K) -> impl Iterator<Item = Cow<'_, [T]>> {
+/// Returns the items of each key, in the order of their first items.
+fn groups<T: Copy, K: Hash + Eq>(items: &[T], key: impl Fn(T) -> K) -> impl Iterator<Item = Cow<'_, [T]>> {
     // Items with the same key mostly follow each other, so there are far fewer runs than items.
-    let mut groups: BTreeMap<K, Cow<'_, [T]>> = BTreeMap::new();
+    let mut groups: IndexMap<K, Cow<'_, [T]>, RandomState> = IndexMap::default();
     for run in items.chunk_by(|one, next| key(*one) == key(*next)) {
         groups.entry(key(run[0])).and_modify(|group| group.to_mut().extend(run)).or_insert(run.into());
     }
@@ -121,7 +124,7 @@ fn scope<'a>(
     labels: &mut EncodedLabels<'a>,
 ) {
     out.message(1, |out| out.text(1, "tidegate"));
-    let mut samples = Vec::new();
+    let mut samples = Vec::with_capacity(deliveries.len());
     for delivery in deliveries {
         match &*delivery.event {
             Event::Log(line) => Record::of_line(line).write(out, delivery),

@@ -4,8 +4,9 @@
 //! which looks like missing data. Only the list shows the deletion.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::hash::BuildHasher;
 
+use foldhash::quality::FixedState;
 use tidegate_event::Sample;
 use tidegate_event::internal::{Shortage, Supply};
 
@@ -57,7 +58,7 @@ impl Consumers {
         for sample in samples {
             if let Some(key) = self.list.names.key(sample) {
                 let hash = values.entry(key).or_default();
-                *hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((*hash, sample.value().to_bits()));
+                *hash = FixedState::default().hash_one((*hash, sample.value().to_bits()));
             }
         }
         let has_disappeared = self.values.keys().any(|key| !values.contains_key(key));

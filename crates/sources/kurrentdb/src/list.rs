@@ -63,6 +63,7 @@ impl Origin<'_> {
 
 impl Names {
     /// Returns the subject of `sample`, if it is of this kind.
+    #[inline]
     pub(crate) fn key(&self, sample: &Sample) -> Option<Key> {
         if !sample.name.starts_with(self.metrics) {
             return None;

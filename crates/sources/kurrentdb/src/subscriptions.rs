@@ -59,7 +59,8 @@ const TOMBSTONE: f64 = i64::MAX as f64;
 /// The persistent subscriptions of a leader.
 pub(crate) struct Subscriptions {
     consumers: Consumers,
-    last: BTreeMap<Key, Subscription>,
+    /// Boxed, because a map reserves room for eleven.
+    last: BTreeMap<Key, Box<Subscription>>,
     /// The subscriptions that had read nothing of their stream in the last list.
     unread: BTreeSet<Key>,
     /// When the leader last began to load the subscriptions.
@@ -186,6 +187,7 @@ impl Subscriptions {
         let is_faulted = |key, one: &Subscription| one.end >= TOMBSTONE || self.unread.contains(key);
         self.last
             .iter()
+            .map(|(key, one)| (key, &**one))
             .filter(move |(key, one)| one.is_undecided() && !is_faulted(*key, one) && !self.consumers.is_deleted(key))
     }
 
@@ -218,7 +220,7 @@ impl Subscriptions {
     }
 
     fn measure(&mut self, samples: &[Sample], at: DateTime<Utc>, pace: f64) {
-        let mut current: BTreeMap<Key, Subscription> = BTreeMap::new();
+        let mut current: BTreeMap<Key, Box<Subscription>> = BTreeMap::new();
         for sample in samples {
             if let Some(key) = NAMES.key(sample) {
                 current.entry(key).or_default().add(sample);
@@ -235,9 +237,7 @@ impl Subscriptions {
             self.has_new_events |= was_at_end && subscription.end > last.end && !key.0.starts_with('$');
         }
         // The counters start again when the leader restarts its subscriptions.
-        let has_fallen =
-            |(key, one): (&Key, &Subscription)| self.last.get(key).is_some_and(|last| one.delivered < last.delivered);
-        if current.iter().any(has_fallen) {
+        if current.iter().any(|(key, one)| self.last.get(key).is_some_and(|last| one.delivered < last.delivered)) {
             self.start_loading(at);
         }
         self.last = current;

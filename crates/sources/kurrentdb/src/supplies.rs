@@ -1,7 +1,8 @@
 //! Finds out which needs of the detectors a node meets, and reports them for the coverage.
 
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::hash::BuildHasher;
 
+use foldhash::quality::FixedState;
 use tidegate_event::internal::{Kind, Metric, Need, Request, Shortage, Supply};
 use tidegate_event::{Resource, Sample, Signal};
 
@@ -29,7 +30,7 @@ pub(crate) struct Reporter {
 
 impl Reporter {
     pub(crate) fn report(&mut self, supplies: &Supplies, origin: Origin<'_>) -> Vec<Signal> {
-        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(supplies);
+        let hash = FixedState::default().hash_one(supplies);
         let is_due = std::mem::replace(&mut self.last, hash) != hash || self.repeat_in == 0;
         self.repeat_in = if is_due { REPEAT_AFTER } else { self.repeat_in - 1 };
         if is_due {

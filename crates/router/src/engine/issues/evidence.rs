@@ -136,9 +136,10 @@ impl Issues {
     pub(in crate::engine) fn add_line(&mut self, event: &Arc<Event>) {
         let Event::Log(line) = &**event else { return };
         let Recorder { lines, listeners, recordings, .. } = &mut self.evidence;
-        lines.add(event, line);
+        let writer = writer(line);
+        lines.add(event, line, &writer);
         for (episode, _, left) in
-            listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource, &writer(line)))
+            listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource, &writer))
         {
             *left -= 1;
             recordings.entry(*episode).and_modify(|recording| recording.lines.push(Arc::clone(event)));

@@ -1,5 +1,7 @@
 //! The metrics of the server that tidegate calculates with.
 
+use std::sync::LazyLock;
+
 use tidegate_event::internal::{Kind, Need};
 
 /// The beginnings of the names that tidegate calculates with, besides the needs in the catalogue.
@@ -16,10 +18,16 @@ const CALCULATED: [&str; 10] = [
     "kurrentdb.sys_cpu",
 ];
 
+/// The metrics that the catalogue names.
+static NEEDED: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let metrics =
+        Kind::all_needs().iter().filter_map(|need| if let Need::Metric(one) = need { Some(one) } else { None });
+    metrics.flat_map(|metric| metric.names.iter().copied().chain(metric.occasional)).collect()
+});
+
 /// Returns whether an infinity in the metric `name` would become a false count or duration in an alert.
 pub(crate) fn must_be_finite(name: &str) -> bool {
-    let is_needed = |need: &Need| matches!(need, Need::Metric(metric) if metric.names.contains(&name) || metric.occasional == Some(name));
-    CALCULATED.iter().any(|start| name.starts_with(start)) || Kind::all_needs().iter().any(is_needed)
+    CALCULATED.iter().any(|start| name.starts_with(start)) || NEEDED.contains(&name)
 }
 
 /// Returns whether the source or the router reads the metric `name`, even if no detector or integration selects it.

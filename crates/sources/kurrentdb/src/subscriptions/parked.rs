@@ -20,8 +20,8 @@ const INTERVAL: Duration = Duration::from_mins(5);
 const REQUESTS_PER_SCRAPE: usize = 8;
 
 pub(crate) struct ParkedReasons {
-    /// The subscriptions that have parked a message at any time.
-    groups: BTreeMap<Key, Group>,
+    /// The subscriptions that have parked a message at any time. Boxed, because a map reserves room for eleven.
+    groups: BTreeMap<Key, Box<Group>>,
     /// `None` unless the messages may be read. The requests run as tasks, so that they delay no metrics.
     requests: Option<JoinSet<(Key, Option<String>)>>,
 }
@@ -66,7 +66,7 @@ impl ParkedReasons {
             let group = self.groups.entry(key.clone()).or_default();
             let was_explained = group.is_explained;
             if counts.parked == 0.0 {
-                *group = Group { base: counts, ..Group::default() };
+                **group = Group { base: counts, ..Group::default() };
             } else if let Some(requests) = self.requests.as_mut().filter(|all| all.len() < REQUESTS_PER_SCRAPE)
                 && group.is_due(counts)
             {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use chrono::TimeDelta;
-use tidegate_detect::internal::{concerns, writer};
+use tidegate_detect::internal::concerns;
 use tidegate_event::internal::nodes;
 use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, text};
 
@@ -50,12 +50,11 @@ impl Line {
 }
 
 impl RecentLines {
-    pub(super) fn add(&mut self, event: &Arc<Event>, line: &LogRecord) {
+    pub(super) fn add(&mut self, event: &Arc<Event>, line: &LogRecord, writer: &Resource) {
         let share = MEMORY / (self.0.len() + 1);
-        let writer = writer(line);
-        let log = match self.0.get_mut(&writer) {
+        let log = match self.0.get_mut(writer) {
             Some(log) => log,
-            None => self.insert(&writer),
+            None => self.insert(writer),
         };
         log.push(Line::new(event, line));
         log.trim(share);
