@@ -28,6 +28,9 @@ static PROJECTIONS: LazyLock<Response> = LazyLock::new(|| {
 });
 const SUBSCRIPTIONS: &str =
     r#"[{"eventStreamId":"orders","groupName":"billing"},{"eventStreamId":"$all","groupName":"audit \"eu\""}]"#;
+/// The details of a subscription. The agent reads them because the checkpoints do not advance.
+const DETAILS: &str = r#"{"status":"Live","readBufferCount":0,"retryBufferCount":0,
+    "config":{"messageTimeoutMilliseconds":30000,"maxRetryCount":10}}"#;
 
 pub(super) struct Cluster([Server; PER_CLUSTER]);
 
@@ -59,6 +62,7 @@ fn respond(request: &Message, node: usize, gossip: &OnceLock<Response>) -> Optio
         "/metrics" => Some(FOLLOWER.clone()),
         "/projections/any" => Some(PROJECTIONS.clone()),
         "/subscriptions" => Some(response(200, JSON, SUBSCRIPTIONS)),
+        path if path.starts_with("/subscriptions/") && path.ends_with("/info") => Some(response(200, JSON, DETAILS)),
         _ => Some(empty_response(404)),
     }
 }
