@@ -27,7 +27,7 @@ pub struct Samples<'a> {
     name: &'a str,
     named: (Family<'a>, Part),
     timestamp: (&'a str, i64),
-    /// Whether `name` is valid without quotes.
+    /// Whether `name` had no quotes.
     is_plain: bool,
 }
 
@@ -209,7 +209,7 @@ impl<'a> Samples<'a> {
         } else if name.is_some() && at == name_end && at < line.len() {
             return Err((LineErrorKind::AfterName, at));
         }
-        self.set_name(name.ok_or((LineErrorKind::Name, start))?);
+        self.set_name(name.ok_or((LineErrorKind::Name, start))?, name_end > start);
         let end = token_end(line, at);
         let value = text.get(at..end).and_then(number::value).ok_or((LineErrorKind::Value, at))?;
         let timestamp = self.timestamp(text, skip_blanks(line, end))?;
@@ -229,11 +229,11 @@ impl<'a> Samples<'a> {
     }
 
     /// Caches the name of a sample with its family.
-    fn set_name(&mut self, name: &'a str) {
+    fn set_name(&mut self, name: &'a str, is_plain: bool) {
         if name != self.name {
             let family = self.family.and_then(|family| Some((family, family.part(name)?)));
             self.name = name;
-            self.is_plain = metric_name_end(name.as_bytes(), 0) == name.len();
+            self.is_plain = is_plain;
             self.named = family.unwrap_or_else(|| (Family::new(name), Part::Value));
         }
     }

@@ -11,8 +11,9 @@ const STEP: Duration = Duration::from_millis(2);
 /// The number of requests that start without a delay.
 const BURST: u32 = 50;
 
-/// The number of times in an interval at which regular requests start. With 200, many nodes take 15 % more CPU time.
-const SLOTS: u32 = 60;
+/// The number of times in an interval at which regular requests start. With many nodes, more slots take more CPU time, and
+/// fewer take more memory.
+const SLOTS: u32 = 40;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ramp {
@@ -62,6 +63,6 @@ mod tests {
     async fn requests_move_to_the_start_of_their_slot() {
         let (ramp, now) = (Ramp::default(), Instant::now());
         let aligned = |millis| ramp.align(now + Duration::from_millis(millis), Duration::from_secs(15)) - now;
-        assert_eq!([0, 249, 250, 15_600].map(|millis| aligned(millis).as_millis()), [0, 0, 250, 15_500]);
+        assert_eq!([0, 374, 375, 15_600].map(|millis| aligned(millis).as_millis()), [0, 0, 375, 15_375]);
     }
 }
