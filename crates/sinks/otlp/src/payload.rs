@@ -62,8 +62,10 @@ impl Signal {
 pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, String>) -> Vec<u8> {
     let mut body = Vec::with_capacity(TYPICAL_BYTES * deliveries.len());
     let mut labels = EncodedLabels::default();
+    let mut nodes = groups(deliveries, origin);
+    nodes.sort_unstable_keys();
     // The requests for logs and metrics have the same outer fields.
-    for of_node in groups(deliveries, origin) {
+    for of_node in nodes.into_values() {
         Writer(&mut body).message(1, |out| {
             out.message(1, |out| resource(out, of_node[0], configured));
             out.message(2, |out| scope(out, &of_node, &replaced_origin(of_node[0], configured), &mut labels));
@@ -73,13 +75,13 @@ pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, Str
 }
 
 /// Returns the items of each key, in the order of their first items.
-fn groups<T: Copy, K: Hash + Eq>(items: &[T], key: impl Fn(T) -> K) -> impl Iterator<Item = Cow<'_, [T]>> {
+fn groups<T: Copy, K: Hash + Eq>(items: &[T], key: impl Fn(T) -> K) -> IndexMap<K, Cow<'_, [T]>, RandomState> {
     // Items with the same key mostly follow each other, so there are far fewer runs than items.
     let mut groups: IndexMap<K, Cow<'_, [T]>, RandomState> = IndexMap::default();
     for run in items.chunk_by(|one, next| key(*one) == key(*next)) {
         groups.entry(key(run[0])).and_modify(|group| group.to_mut().extend(run)).or_insert(run.into());
     }
-    groups.into_values()
+    groups
 }
 
 /// Returns the cluster, the node, and whether the event is an issue or a notification.
@@ -133,7 +135,7 @@ fn scope<'a>(
             Event::Metric(sample) => samples.push(sample),
         }
     }
-    for of_metric in groups(&samples, identity) {
+    for of_metric in groups(&samples, identity).into_values() {
         out.message(2, |out| metric(out, &of_metric, origin, labels));
     }
 }
