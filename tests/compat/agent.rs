@@ -143,6 +143,12 @@ fn accepts_the_configuration_files_of_e0c869f2() {
     assert_eq!(check_samples("e0c869f2", &secrets, &[]), 14);
 }
 
+#[test]
+fn accepts_the_configuration_files_of_367728cf() {
+    let secrets = [("kurrentdb-password", "changeit"), ("node-token", "s3cret-of-the-nodes")];
+    assert_eq!(check_samples("367728cf", &secrets, &VARIABLES), 15);
+}
+
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
 fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");

@@ -35,6 +35,9 @@ mod aliases;
 #[cfg(test)]
 mod builders;
 #[cfg(test)]
+#[path = "programs/367728cf/platform/src/main.rs"]
+mod commit_367728cf;
+#[cfg(test)]
 #[path = "programs/e0c869f2/mod.rs"]
 mod commit_e0c869f2;
 #[cfg(test)]

@@ -21,6 +21,7 @@ use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 #[expect(dead_code, reason = "shared with other tests")]
 mod client;
 mod commit_232e2cba;
+mod commit_367728cf;
 mod commit_85464003;
 mod commit_e0c869f2;
 
@@ -45,6 +46,10 @@ struct Upgrade {
 
 impl Upgrade {
     async fn new() -> Self {
+        Self::from_commit("455b484").await
+    }
+
+    async fn from_commit(commit: &str) -> Self {
         let listener = bind(WEBHOOK_PORT).await;
         let webhook = Server::start(|_| server::text(200, "")).await;
         let mut forwarding = JoinSet::new();
@@ -55,7 +60,7 @@ impl Upgrade {
         }
         let cluster = Cluster::builder().insecure().build();
         let nodes = cluster.serve_on(listeners).expect("three listeners");
-        let site = unpack(&folder("upgrade/455b484"));
+        let site = unpack(&folder("upgrade").join(commit));
         Self { site, cluster, webhook, _nodes: nodes, _forwarding: forwarding }
     }
 

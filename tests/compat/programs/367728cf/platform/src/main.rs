@@ -1,0 +1,54 @@
+//! A managed cloud: tenants, their KurrentDB clusters and their integrations come and go on one router.
+//!
+//! Run it with `cargo run -p tidegate-example-platform`. It needs no outside service. Copy `platform.rs` and `tenant.rs`
+//! for your own program.
+
+mod mocks;
+mod platform;
+mod tenant;
+
+use tidegate::event::ControlPlaneEvent;
+
+use crate::commit_367728cf::platform::Platform;
+use crate::commit_367728cf::tenant::Cluster;
+
+type Result<T = (), E = Box<dyn std::error::Error>> = std::result::Result<T, E>;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result {
+    let state = tempfile::tempdir()?;
+    let platform = Platform::start(state.path(), &[]).await?;
+
+    println!("Two customers sign up. Each gets a cluster, and overloads it.");
+    let (mut acme, at_acme) = mocks::customer("acme").await;
+    let (mut bolt, at_bolt) = mocks::customer("bolt").await;
+    for (tenant, cluster) in [(&mut acme, "acme-orders"), (&mut bolt, "bolt-rides")] {
+        platform.add_tenant(tenant).await?;
+        platform.add_cluster(tenant, mocks::overloaded_cluster(cluster).await?).await?;
+    }
+    mocks::wait_until(|| !at_acme.opsgenie.alerts().is_empty() && !at_bolt.opsgenie.alerts().is_empty()).await?;
+    println!("  {}", platform.health("acme-orders").await?.summary());
+
+    println!("The second cluster of bolt fails to provision.");
+    platform.add_cluster(&mut bolt, Cluster { id: "bolt-billing".to_owned(), nodes: Vec::new(), cores: 4 }).await?;
+    platform.notify("job-17", "bolt-billing", ControlPlaneEvent::InstancesProvisionFailed).await?;
+    mocks::wait_until(|| at_bolt.slack.messages().len() >= 2).await?;
+
+    println!("The second attempt succeeds, and bolt overloads that cluster too.");
+    platform.finish_provisioning(&mut bolt, "job-18", mocks::overloaded_cluster("bolt-billing").await?).await?;
+    mocks::wait_until(|| at_bolt.opsgenie.alerts().len() >= 2).await?;
+
+    println!("The platform restarts. The services show:");
+    platform.stop().await?;
+    let platform = Platform::start(state.path(), &[&acme, &bolt]).await?;
+    at_acme.print();
+    at_bolt.print();
+
+    println!("acme leaves, and bolt deletes its first cluster. The services show:");
+    platform.remove_tenant(acme).await?;
+    platform.remove_cluster(&mut bolt, "bolt-rides").await?;
+    platform.stop().await?;
+    at_acme.print();
+    at_bolt.print();
+    Ok(())
+}
