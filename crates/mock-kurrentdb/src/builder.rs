@@ -50,6 +50,7 @@ impl fmt::Debug for Settings {
 pub struct ClusterBuilder {
     nodes: usize,
     replicas: usize,
+    spares: usize,
     version: Version,
     random: Random,
     clock: ManualClock,
@@ -63,6 +64,7 @@ impl ClusterBuilder {
         Self {
             nodes: 3,
             replicas: 0,
+            spares: 0,
             version: Version::default(),
             random: Random::seeded(SEED),
             clock: ManualClock::new(),
@@ -91,6 +93,12 @@ impl ClusterBuilder {
     /// Sets the number of read-only replicas. Their numbers follow those of the voting nodes. Default: none.
     pub fn with_replicas(mut self, replicas: usize) -> Self {
         self.replicas = replicas;
+        self
+    }
+
+    /// Adds voting nodes that have never run and are no seeds, for resizes and replacements. They have the last numbers.
+    pub fn with_spares(mut self, spares: usize) -> Self {
+        self.spares = spares;
         self
     }
 
@@ -170,8 +178,9 @@ impl ClusterBuilder {
     pub fn build(self) -> Cluster {
         assert!(self.nodes > 0, "a cluster needs at least one voting node");
         let (now, clock, cold) = (self.clock.now(), self.clock.clone(), self.cold);
+        let members = self.nodes + self.replicas;
         let mut world = self.world(now);
-        for index in 0..world.nodes.len() {
+        for index in 0..members {
             if cold {
                 world.start(index);
             } else {
@@ -179,8 +188,8 @@ impl ClusterBuilder {
             }
         }
         if !cold {
-            for index in 0..world.nodes.len() {
-                for other in 0..world.nodes.len() {
+            for index in 0..members {
+                for other in 0..members {
                     let entry = world.nodes[other].own_entry(now);
                     world.nodes[index].view[other] = Some(entry);
                 }
@@ -190,8 +199,8 @@ impl ClusterBuilder {
     }
 
     fn world(self, now: DateTime<Utc>) -> World {
-        let Self { nodes: voters, replicas, version, mut random, settings, advertised, .. } = self;
-        let size = voters + replicas;
+        let Self { nodes: voters, replicas, spares, version, mut random, settings, advertised, .. } = self;
+        let size = voters + replicas + spares;
         let mut nodes = Vec::with_capacity(size);
         for number in 1..=size {
             let endpoint = Endpoint {
@@ -201,7 +210,9 @@ impl ClusterBuilder {
                 replication_port: 1112,
             };
             let mut node = Node::new(endpoint, version, now, random.fork());
-            node.replica = number > voters;
+            node.is_seed = number <= voters + replicas;
+            node.replica = node.is_seed && number > voters;
+            (node.size, node.next_size) = (voters, voters);
             (node.view, node.lost) = (vec![None; size], vec![None; size]);
             nodes.push(node);
         }
@@ -218,6 +229,7 @@ fn set_running(world: &mut World, index: usize) {
     let node = &mut world.nodes[index];
     (node.process, node.started) = (Process::Running, now - UPTIME);
     (node.leader, node.epoch, node.writer, node.elections) = (Some(0), epoch, WRITTEN, 3);
+    (node.committed, world.committed) = (WRITTEN, WRITTEN);
     let states: &[State] = match (index, node.replica) {
         (0, _) => &[State::Initializing, State::Unknown, State::PreLeader, State::Leader],
         (_, false) => &[State::Initializing, State::Unknown, State::CatchingUp, State::Follower],

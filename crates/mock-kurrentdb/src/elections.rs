@@ -57,7 +57,7 @@ impl World {
         groups.dedup();
         for group in groups {
             let is_running = running.iter().any(|one| one.group == group);
-            if !is_running && self.candidates(group).len() >= self.quorum() {
+            if !is_running && self.can_elect(&self.candidates(group)) {
                 let until = now + SHORTEST + self.random.duration(SPREAD);
                 running.push(Election { group, until });
             }
@@ -75,8 +75,12 @@ impl World {
         self.voters().filter(is_candidate).collect()
     }
 
+    fn can_elect(&self, voters: &[usize]) -> bool {
+        voters.iter().map(|voter| self.quorum(*voter)).max().is_some_and(|quorum| voters.len() >= quorum)
+    }
+
     fn elect_among(&mut self, voters: &[usize]) {
-        if voters.len() < self.quorum() {
+        if !self.can_elect(voters) {
             return;
         }
         let rank = |voter: &&usize| {

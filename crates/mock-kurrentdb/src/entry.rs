@@ -53,6 +53,8 @@ pub(crate) struct Entry {
     pub(crate) writer: i64,
     /// The bytes after that which wait for its disk.
     pub(crate) unflushed: i64,
+    /// The end of its committed events.
+    pub(crate) committed: i64,
     pub(crate) epoch: Epoch,
     pub(crate) replica: bool,
     /// `None` for a configured address without a known member.
@@ -68,6 +70,7 @@ impl Entry {
             state: State::Manager,
             alive: true,
             writer: -1,
+            committed: -1,
             unflushed: 0,
             epoch: Epoch::NONE,
             replica: false,

@@ -86,7 +86,7 @@ fn member<'a>(entry: &Entry, endpoint: &'a Endpoint, secure: bool) -> Member<'a>
         external_tcp_port: 0,
         http_end_point_ip: client,
         http_end_point_port: client_port,
-        last_commit_position: if entry.writer > LAST_COMMIT { entry.writer - LAST_COMMIT } else { -1 },
+        last_commit_position: if entry.committed > LAST_COMMIT { entry.committed - LAST_COMMIT } else { -1 },
         ..bare
     }
 }
@@ -145,8 +145,8 @@ pub(crate) fn info(node: &Node) -> String {
 }
 
 /// Returns the body of `/info/options`. For a user outside `$ops` and `$admins`, a test forbids the path.
-pub(crate) fn options(world: &World) -> String {
-    format!(r#"[{{"name":"ClusterSize","value":"{}"}}]"#, world.voters().count())
+pub(crate) fn options(world: &World, index: usize) -> String {
+    format!(r#"[{{"name":"ClusterSize","value":"{}"}}]"#, world.nodes[index].size)
 }
 
 pub(crate) fn to_text(value: &impl Serialize) -> String {

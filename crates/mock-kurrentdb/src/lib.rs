@@ -74,6 +74,7 @@
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod archive;
+mod backup;
 mod builder;
 mod cluster;
 mod connectors;
@@ -89,6 +90,7 @@ mod host;
 mod json;
 mod license;
 mod log;
+mod membership;
 mod node;
 mod projections;
 mod recorded;
@@ -108,6 +110,7 @@ pub mod wire;
 pub mod workload;
 mod world;
 
+pub use backup::Backup;
 pub use builder::ClusterBuilder;
 pub use cluster::Cluster;
 pub use recorded::Recorded;

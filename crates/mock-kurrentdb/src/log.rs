@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    fn log_state(&mut self, index: usize, state: &str) {
+    pub(crate) fn log_state(&mut self, index: usize, state: &str) {
         let (host, port) = self.nodes[index].endpoint.client();
         let source = "KurrentDB.Core.Services.VNode.ClusterVNodeController";
         let properties = json!({ "httpEndPoint": format!("{host}:{port}"), "SourceContext": source });

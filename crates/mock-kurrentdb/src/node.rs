@@ -99,6 +99,11 @@ pub(crate) struct Node {
     /// The version from its next start on.
     pub(crate) next_version: Version,
     pub(crate) replica: bool,
+    /// Its `ClusterSize`, now and from its next start on.
+    pub(crate) size: usize,
+    pub(crate) next_size: usize,
+    /// Whether the other nodes start with its address.
+    pub(crate) is_seed: bool,
     pub(crate) process: Process,
     pub(crate) started: DateTime<Utc>,
     pub(crate) state: State,
@@ -115,6 +120,8 @@ pub(crate) struct Node {
     pub(crate) elections: u64,
     pub(crate) instance: Guid,
     pub(crate) writer: i64,
+    /// The end of the log that a majority has, while it leads.
+    pub(crate) committed: i64,
     pub(crate) epoch: Epoch,
     /// Its entries about all nodes.
     pub(crate) view: Vec<Option<Entry>>,
@@ -154,6 +161,9 @@ impl Node {
             version,
             next_version: version,
             replica: false,
+            size: 1,
+            next_size: 1,
+            is_seed: true,
             process: Process::Down,
             started: now,
             state: State::Initializing,
@@ -166,6 +176,7 @@ impl Node {
             elections: 0,
             instance: Guid::new(&mut random),
             writer: 0,
+            committed: 0,
             epoch: Epoch::NONE,
             view: Vec::new(),
             dns_seeds: Vec::new(),
@@ -218,6 +229,7 @@ impl Node {
             state: self.state,
             alive: true,
             writer: self.writer,
+            committed: if self.state == State::Leader { self.committed.min(self.writer) } else { self.writer },
             unflushed: self.faults.unflushed.unwrap_or_default(),
             epoch: self.epoch,
             replica: self.replica,

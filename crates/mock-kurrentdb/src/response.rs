@@ -122,7 +122,7 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
         _ if !has_leader && path.starts_with("/subscriptions") => empty(503),
         _ if page.is_some() => body("application/json; charset=utf-8", page.unwrap_or_default().to_string()),
         "/gossip" => body("application/json; charset=utf-8", json::gossip(world, index)),
-        "/info/options" => body("application/json; charset=utf-8", json::options(world)),
+        "/info/options" => body("application/json; charset=utf-8", json::options(world, index)),
         "/projections/any" => body("application/json; charset=utf-8", projections::any(world)),
         "/subscriptions" => body("application/json; charset=utf-8", consumers::SUBSCRIPTIONS.to_owned()),
         "/connectors" => match connectors::page(&world.connectors, node.version, request) {

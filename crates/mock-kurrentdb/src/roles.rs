@@ -60,7 +60,7 @@ impl World {
 
     fn check_quorum(&mut self, index: usize, lost: &[usize]) {
         let connected = self.voters().filter(|voter| !lost.contains(voter)).count();
-        if connected >= self.quorum() {
+        if connected >= self.quorum(index) {
             self.nodes[index].without_quorum_since = None;
             return;
         }
@@ -93,6 +93,10 @@ impl World {
             State::Initializing if lasted(INITIALIZING) => {
                 let next = if node.replica { State::ReadOnlyLeaderless } else { State::DiscoverLeader };
                 self.set_state(index, next);
+            }
+            State::DiscoverLeader if self.runs_alone(index) => {
+                self.nodes[index].leader = Some(index);
+                self.lead(index);
             }
             State::DiscoverLeader | State::Unknown | State::ReadOnlyLeaderless => self.find_leader(index),
             State::PreReplica if node.leader.is_none() => self.find_leader(index),
@@ -138,7 +142,7 @@ impl World {
     /// Starts to follow the leader, and truncates the log to the leader's.
     fn subscribe(&mut self, index: usize) {
         let Some(leader) = self.nodes[index].leader else { return };
-        if self.nodes[leader].state != State::Leader {
+        if self.nodes[leader].state != State::Leader || !self.admits(leader, index) {
             return;
         }
         let (head, epoch) = (self.nodes[leader].writer, self.nodes[leader].epoch);
@@ -166,6 +170,7 @@ impl World {
             self.consumers.restart();
             self.workload.iter_mut().for_each(Workload::restart);
         }
+        self.adopt_log(index);
         let node = &mut self.nodes[index];
         let number = node.epoch.number + 1;
         node.epoch = Epoch { position: node.writer, number, id: Guid::new(&mut node.random) };

@@ -49,6 +49,9 @@ pub(crate) struct World {
     pub(crate) former: Vec<(Endpoint, Entry)>,
     /// The expiry date of the license.
     pub(crate) license: Option<DateTime<Utc>>,
+    /// The end of the committed events, and the bytes of those that were lost.
+    pub(crate) committed: i64,
+    pub(crate) lost: i64,
     pub(crate) random: Random,
 }
 
@@ -70,6 +73,8 @@ impl World {
             workload: None,
             former: Vec::new(),
             license: None,
+            committed: 0,
+            lost: 0,
             random,
         }
     }
@@ -96,6 +101,7 @@ impl World {
         }
         for index in 0..self.nodes.len() {
             if self.nodes[index].is_up() {
+                self.commit(index);
                 self.check_connections(index);
                 self.update_state(index);
                 self.upload(index);
@@ -161,7 +167,7 @@ impl World {
         node.process = Process::Starting { listens, runs: listens + hangs };
         node.started = self.now;
         node.earlier_records = self.workload.as_ref().map_or(0, |workload| workload.records);
-        node.version = node.next_version;
+        (node.version, node.size) = (node.next_version, node.next_size);
         node.instance = Guid::new(&mut node.random);
     }
 
@@ -174,6 +180,8 @@ impl World {
         }
         let (now, size) = (self.now, self.nodes.len());
         let dns = self.settings.dns_seeds.clone();
+        let has_names = dns.is_empty() && !self.runs_alone(index);
+        let seeds: Vec<bool> = self.nodes.iter().map(|node| has_names && node.is_seed).collect();
         let node = &mut self.nodes[index];
         (node.process, node.rounds, node.gossips_at) = (Process::Running, 0, now);
         (node.state, node.since, node.resigned, node.elections) = (State::Initializing, now, false, 0);
@@ -181,8 +189,7 @@ impl World {
         node.lost = vec![None; size];
         let stamp = node.stamp(now);
         node.dns_seeds = dns.into_iter().map(|host| (host, Entry::placeholder(stamp))).collect();
-        let has_names = node.dns_seeds.is_empty();
-        node.view = vec![has_names.then(|| Entry::placeholder(stamp)); size];
+        node.view = seeds.into_iter().map(|is_seed| is_seed.then(|| Entry::placeholder(stamp))).collect();
         self.refresh(index);
     }
 
@@ -268,9 +275,5 @@ impl World {
 
     pub(crate) fn voters(&self) -> impl Iterator<Item = usize> + '_ {
         (0..self.nodes.len()).filter(|index| !self.nodes[*index].replica)
-    }
-
-    pub(crate) fn quorum(&self) -> usize {
-        self.voters().count() / 2 + 1
     }
 }
