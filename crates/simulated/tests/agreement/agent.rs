@@ -45,6 +45,15 @@ impl Agent {
         task.await.expect("no panic");
     }
 
+    /// Replaces the settings of the source, and restarts the agent if it runs.
+    pub(crate) async fn reload(&mut self, source: KurrentDb) {
+        self.source = source;
+        if self.running.is_some() {
+            self.stop().await;
+            self.start();
+        }
+    }
+
     /// Kills the agent. Only the state that a standby shares is left.
     pub(crate) async fn lose(&mut self) {
         let (_, task) = self.running.take().expect("a running agent");

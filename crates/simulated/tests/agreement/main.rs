@@ -1,5 +1,5 @@
 //! Plays random histories of random clusters. The alerts, the page, `health`, `--ok-to-stop` and `check --probe` must then
-//! agree with the mock's own state, or report that they cannot tell.
+//! agree with the mock's own state, or report that they cannot tell. The module `life` adds migrations, resizes and edits.
 //!
 //! ```text
 //! SEEDS=0..2000 cargo test -p tidegate-simulated -p tidegate-features --test agreement -- --nocapture
@@ -13,6 +13,7 @@ mod agent;
 #[path = "../shared/console.rs"]
 #[expect(dead_code, reason = "this test reads the open issues, not the console")]
 mod console;
+mod life;
 mod oracle;
 mod plan;
 #[path = "../shared/service.rs"]
@@ -21,6 +22,7 @@ mod surfaces;
 mod world;
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::time::Duration;
 
 use agent::Agent;
@@ -36,13 +38,22 @@ const SETTLING: Duration = Duration::from_secs(30);
 
 #[test]
 fn all_surfaces_agree_with_the_cluster() {
+    check_seeds(Plan::new, play);
+}
+
+#[test]
+fn the_agent_agrees_with_a_fresh_one_after_changes_of_the_cluster() {
+    check_seeds(life::Story::new, life::play);
+}
+
+fn check_seeds<P: Debug>(plan: fn(u32) -> P, play: impl AsyncFn(&P, bool) -> Judgement) {
     let range = std::env::var("SEEDS").unwrap_or_else(|_| "0..30".to_owned());
     let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
     let seeds = first.parse::<u32>().expect("a number")..end.parse().expect("a number");
     let mut totals: BTreeMap<String, usize> = BTreeMap::new();
     let mut wrong = Vec::new();
     for seed in seeds.clone() {
-        let plan = Plan::new(seed);
+        let plan = plan(seed);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
         let Judgement { errors, remarks } = runtime.expect("a runtime").block_on(play(&plan, seeds.len() == 1));
         if !errors.is_empty() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tidegate_event::Severity;
 use tidegate_source_kurrentdb::StopCheck;
 
-use crate::plan::{Addresses, Rights};
+use crate::plan::{Addresses, Rights, Step};
 use crate::surfaces::{Alert, Answer, Answers};
 use crate::world::World;
 
@@ -204,7 +204,13 @@ impl Oracle<'_> {
         } else if report.size.is_some() && self.reaches_all() && self.dead_voters().is_empty() && plan.voters > 1 {
             let is_only_fault =
                 hung.iter().all(|node| *node == plan.target) && plan.nodes().all(|node| self.world.runs(node));
-            self.require(!is_only_fault, "no, although all other nodes work");
+            let has_crash_loop = check.reasons.iter().any(|reason| reason.contains("times in the last"));
+            let starts =
+                plan.steps.iter().filter(|(step, _)| matches!(step, Step::Replacement(_) | Step::PowerFailure(_)));
+            self.require(
+                !is_only_fault || (has_crash_loop && starts.count() >= 3),
+                "no, although all other nodes work",
+            );
         }
     }
 }
