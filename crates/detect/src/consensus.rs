@@ -24,7 +24,6 @@ pub use links::LINK_PAUSE;
 pub use setup::SetupWarning;
 use streak::Streak;
 use timing::Timing;
-pub(crate) use words::host;
 
 mod alert;
 mod availability;
@@ -32,6 +31,7 @@ mod builder;
 mod check;
 mod commits;
 mod difference;
+mod edits;
 mod fault;
 mod history;
 mod links;
@@ -39,6 +39,7 @@ mod node_faults;
 mod positions;
 mod setup;
 mod streak;
+mod surplus;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -49,8 +50,6 @@ const MAX_CLUSTERS: usize = 10_000;
 const MAX_SUBJECTS: usize = 100_000;
 /// The milliseconds for which running nodes can disagree in a healthy cluster, such as during an election.
 const BRIEF: i64 = 5_000;
-/// How long a setup warning must apply. The DNS name of a new pod takes some time to resolve.
-const SETUP_SPAN: Span = Span { count: 2, milliseconds: 25_000 };
 
 /// The `cluster-consensus` detector: checks that the nodes of a cluster agree on its members and their states.
 ///
@@ -63,7 +62,7 @@ const SETUP_SPAN: Span = Span { count: 2, milliseconds: 25_000 };
 /// If no node has a fault, the cluster has an issue for different views, several leaders or a wrong number of voting
 /// members. Members that are catching up and different versions are no problem. A round without nodes is ignored.
 ///
-/// The cluster has a warning while its size is in doubt, and another while its advertised addresses cannot be reached.
+/// The cluster has warnings about its monitoring, such as a size in doubt, or a configuration that differs from the cluster.
 ///
 /// An issue opens after two rounds in a row with a fault, and closes after a round without one. After 100 s without
 /// gossip the state is unknown, and counting starts again.
@@ -214,7 +213,7 @@ impl ClusterConsensus {
                 Opening { span: Span { count: 1, milliseconds: 0 }, ..opening }
             }
             Focus::Availability => opening,
-            Focus::Nodes if subject.part.is_some() => Opening { span: SETUP_SPAN, ..opening },
+            Focus::Nodes if subject.part.is_some() => Opening { span: SetupWarning::span(subject), ..opening },
             Focus::Nodes => {
                 let may_converge = match &subject.node {
                     Some(name) => state.node(name).is_some_and(|node| {
@@ -292,19 +291,24 @@ impl ClusterConsensus {
             },
         };
         verdicts.insert(cluster.clone(), verdict);
-        if check.leader().is_some() {
-            verdicts.extend(SetupWarning::ALL.map(|warning| self.setup_verdict(warning, cluster, state)));
-        }
+        let warnings =
+            SetupWarning::ALL.into_iter().filter(|warning| check.leader().is_some() || !warning.needs_leader());
+        verdicts.extend(warnings.filter_map(|warning| self.setup_verdict(warning, cluster, state)));
         verdicts
     }
 
-    fn setup_verdict(&self, warning: SetupWarning, cluster: &Resource, state: &ClusterState) -> (Resource, Verdict) {
+    fn setup_verdict(
+        &self,
+        warning: SetupWarning,
+        cluster: &Resource,
+        state: &ClusterState,
+    ) -> Option<(Resource, Verdict)> {
         let subject = warning.resource(cluster);
         let verdict = match warning.details(cluster, state) {
             Some(details) => Verdict::Bad(IssueDetails { severity: self.severity(&subject), ..details }),
-            None => Verdict::Good(warning.recovery(state)),
+            None => self.subjects.get(&subject).map(|_| Verdict::Good(warning.recovery(state)))?,
         };
-        (subject, verdict)
+        Some((subject, verdict))
     }
 
     fn severity(&self, subject: &Resource) -> Severity {
@@ -358,9 +362,9 @@ impl Detector for ClusterConsensus {
     }
 
     fn inputs(&self) -> Inputs {
-        ClusterRounds::inputs()
-            .with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC])
-            .with_metrics(samples::METRICS)
+        let inputs = ClusterRounds::inputs();
+        let inputs = if self.settings.focus == Focus::Nodes { inputs.with_logs() } else { inputs };
+        inputs.with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC]).with_metrics(samples::METRICS)
     }
 
     #[inline]
@@ -374,6 +378,13 @@ impl Detector for ClusterConsensus {
                 name if samples::METRICS.contains(&name) => self.add_sample(sample),
                 _ => {}
             },
+            Signal::Event(Event::Log(record)) if surplus::is_reported_by(record) => {
+                let cluster = Resource { cluster: record.resource.cluster.clone(), ..Resource::new() };
+                let now = self.clusters.now();
+                self.clusters.update_existing(&cluster, record.at.timestamp_millis(), |tracked, times| {
+                    tracked.state.surplus.add(record, now.unwrap_or(times.at))
+                });
+            }
             Signal::Event(Event::Issue(_)) => self.subjects.observe(signal, findings),
             // The gap of a node concerns other measurements: its gossip is part of each round.
             Signal::Gap { resource, .. } if resource.node.is_none() => self.subjects.observe(signal, findings),

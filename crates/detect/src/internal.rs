@@ -25,6 +25,9 @@ pub use crate::uncovered::Uncovered;
 pub use crate::variation::{Variation, issue_resources};
 use crate::{Condition, ConsensusCheck, Finding};
 
+/// The cause with which the issues of a cluster close when the source follows another one.
+pub const NO_LONGER_MONITORED: &str = "No longer monitored: the configured addresses now lead to another cluster.";
+
 /// Returns the stability of an event that was saved without one. Earlier versions recorded it only at the end of the cause.
 pub fn former_stability(issue: &IssueEvent) -> Stability {
     match issue.key.origin() {

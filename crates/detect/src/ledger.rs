@@ -14,6 +14,7 @@ use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::{Condition, Finding};
 
+mod clusters;
 pub(crate) mod content;
 mod entry;
 #[cfg(test)]
@@ -69,6 +70,7 @@ pub struct Ledger {
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
     notes: Notes,
     platforms: Platforms,
+    clusters: clusters::Clusters,
     labels: ResourceLabels,
     /// The sum of the steps of the machine's clock; `None` before the first.
     clock_offset: Option<TimeDelta>,
@@ -99,6 +101,7 @@ impl Ledger {
             closed_at: BTreeMap::new(),
             notes: Notes::default(),
             platforms: Platforms::default(),
+            clusters: BTreeMap::new(),
             labels: ResourceLabels::default(),
             clock_offset: None,
         }
@@ -246,11 +249,12 @@ impl Ledger {
             return None;
         }
         let Finding { key, mut condition, at } = finding;
-        let key = self.labels.apply(key);
-        if let Condition::Met(details) = &mut condition
-            && let Some(remedy) = self.platforms.adapt(&key, &details.remedy)
-        {
-            details.remedy = remedy;
+        let mut key = self.labels.apply(key);
+        if let Condition::Met(details) = &mut condition {
+            key = self.with_polled_node(key, details);
+            if let Some(remedy) = self.platforms.adapt(&key, &details.remedy) {
+                details.remedy = remedy;
+            }
         }
         if is_open {
             self.waiting.insert(key.clone());

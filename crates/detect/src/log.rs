@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{MACHINE_LABEL, configured_resource, saved, with_reason};
+use tidegate_event::internal::{MACHINE_LABEL, configured_resource, is_same_node, saved, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
 
 use crate::clock::LONGEST_DELAY;
@@ -138,7 +138,7 @@ impl Resources<LoggedIssue> {
     /// Returns the name of a polled node in its open issue, which is that of its pod for a container log.
     fn logged_name(&self, node: &Resource) -> Resource {
         let is_its_pod = |other: &&Resource| {
-            other.node.as_ref().zip(node.node.as_ref()).is_some_and(|(other, address)| pod::is_pod_at(other, address))
+            other.node.as_ref().zip(node.node.as_ref()).is_some_and(|(other, address)| is_same_node(other, address))
         };
         self.of_cluster(node).into_iter().find(is_its_pod).unwrap_or(node).clone()
     }

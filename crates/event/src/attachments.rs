@@ -20,6 +20,9 @@ pub struct Saved {
     /// The labels that the configuration sets for its resource. The extra labels take precedence.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub source_labels: Labels,
+    /// The name of the polled node, if the issue is from a log that names that node in another way.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node_address: Option<Name>,
     /// The ID that it shares with the issues of its kind and cluster that its cause lists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident: Option<Name>,

@@ -1,13 +1,16 @@
 //! The state of a cluster after a gossip round.
 
 mod node;
+mod setup;
 mod size;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 pub use self::node::{NodeState, Presence};
+pub use self::setup::ClusterSetup;
 pub use self::size::{ClusterSize, SizeSource};
+use crate::node_name::is_name_of;
 use crate::{ClusterViews, Name, Sample, Signal};
 
 /// The size, members, leader and commits of a cluster, as all parts of tidegate use them.
@@ -33,6 +36,10 @@ pub struct ClusterState {
     pub broken_links: Vec<(Name, Name)>,
     /// The changes since the previous round.
     pub changes: Vec<ClusterChange>,
+    /// The differences between the configuration and the cluster.
+    pub setup: ClusterSetup,
+    /// The member that has accepted writes without the other voting nodes. It stays set until a leader has followers again.
+    pub lone_leader: Option<Name>,
 }
 
 /// The progress of the writes in a cluster.
@@ -75,6 +82,8 @@ pub enum ClusterChange {
     },
     /// A node was removed, for example because the cluster has become smaller.
     Left(Name),
+    /// The configured addresses lead to another cluster, which this state describes.
+    Moved,
     /// Another node leads.
     NewLeader {
         /// The new leader.
@@ -106,6 +115,14 @@ impl ClusterState {
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         let named = self.nodes.iter().find(|node| *node.name == *name);
         named.or_else(|| self.nodes.iter().find(|node| node.names().any(|other| **other == *name)))
+    }
+
+    /// Like [`node`](Self::node), but also accepts a pod or a host, as in the name of a log. It must fit only one node.
+    pub fn resolve(&self, name: &str) -> Option<&NodeState> {
+        self.node(name).or_else(|| {
+            let mut fitting = self.nodes.iter().filter(|node| node.names().any(|address| is_name_of(name, address)));
+            fitting.next().filter(|first| fitting.all(|other| other.member == first.member))
+        })
     }
 
     /// Returns the leader, if exactly one node leads a majority.
@@ -144,12 +161,14 @@ impl ClusterState {
         for node in &mut self.nodes {
             names.extend([&mut node.name, &mut node.member].into_iter().chain(&mut node.unreached_peers));
         }
+        names.extend(self.setup.names_mut().chain(&mut self.lone_leader));
         names.extend(self.broken_links.iter_mut().flat_map(|(from, to)| [from, to]));
         if let Commits::Waiting { nodes, .. } = &mut self.commits {
             names.extend(nodes);
         }
         for change in &mut self.changes {
             match change {
+                ClusterChange::Moved => {}
                 ClusterChange::Restarted(node) | ClusterChange::Left(node) | ClusterChange::NewVersion { node, .. } => {
                     names.push(node);
                 }

@@ -8,6 +8,7 @@ pub use crate::kind::{
 };
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
+pub use crate::node_name::{Pod, host, is_name_of, is_same_node, short_host};
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
@@ -108,6 +109,19 @@ pub fn nodes(key: &IssueKey) -> &[Name] {
         Some(node) => std::slice::from_ref(node),
         None => key.transient().nodes.as_deref().unwrap_or_default(),
     }
+}
+
+/// Returns a key with the [address](Saved::node_address) of its node.
+pub fn with_node_address(mut key: IssueKey, address: Option<Name>) -> IssueKey {
+    if key.saved().node_address != address {
+        key.saved_mut().node_address = address;
+    }
+    key
+}
+
+/// Returns the names of the [`nodes`] of an issue, and the address of one that is named by its log.
+pub fn node_names(key: &IssueKey) -> impl Iterator<Item = &Name> {
+    nodes(key).iter().chain(&key.saved().node_address)
 }
 
 /// The label with the configured node, in an issue whose resource is a pod.

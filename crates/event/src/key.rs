@@ -266,6 +266,8 @@ struct Wire {
     #[serde(default)]
     source_labels: Labels,
     #[serde(default)]
+    node_address: Option<Name>,
+    #[serde(default)]
     incident: Option<Name>,
     #[serde(default)]
     group: Option<GroupContent>,
@@ -311,6 +313,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             annotations: wire.annotations,
             extra_labels: wire.extra_labels,
             source_labels: wire.source_labels,
+            node_address: wire.node_address,
             incident: wire.incident,
             group: wire.group.map(Arc::new),
             acknowledgement: wire.acknowledgement.map(Arc::new),

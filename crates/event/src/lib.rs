@@ -57,6 +57,7 @@ mod level_names;
 mod link;
 mod log;
 mod nearest;
+mod node_name;
 mod notification;
 mod origin;
 mod plain;
@@ -79,7 +80,7 @@ pub mod text;
 pub mod time;
 
 pub use acknowledgement::Acknowledgement;
-pub use cluster::{ClusterChange, ClusterSize, ClusterState, Commits, NodeState, Presence, SizeSource};
+pub use cluster::{ClusterChange, ClusterSetup, ClusterSize, ClusterState, Commits, NodeState, Presence, SizeSource};
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
 #[doc(hidden)]

@@ -71,6 +71,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         annotations: Labels::new(),
         extra_labels: Labels::new(),
         source_labels: Labels::new(),
+        node_address: None,
         incident: None,
         group: saved.group.as_deref().map(plain_group).map(Arc::new),
         acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),

@@ -33,9 +33,18 @@ pub struct Cluster {
     pub leaders: Vec<Name>,
     /// `None` without current gossip.
     pub size: Option<ClusterSize>,
+    /// The members, or all machines if no source polls the gossip.
     pub nodes: Vec<Node>,
+    /// The machines and logs that are monitored under other names than those of the members.
+    pub machines: Vec<Node>,
     #[serde(skip)]
     pub state: Option<Arc<ClusterState>>,
+}
+
+impl Cluster {
+    pub fn nodes_and_machines(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().chain(&self.machines)
+    }
 }
 
 /// The health report of a cluster, for its page, the API and `tidegate health`.
@@ -170,6 +179,8 @@ impl<'a> Reader<'a> {
         let Self { handle, now, .. } = *self;
         let statuses: Vec<_> = parts.nodes.iter().filter_map(|node| handle.readings().node(node)).collect();
         let nodes = nodes::list(&statuses, &parts.issues, handle.rule_names(), now);
+        let has_members = nodes.iter().any(|node| node.is_member);
+        let (nodes, machines): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| node.is_member || !has_members);
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
         let state = nodes::cluster_state(&statuses, now);
         let size = state.as_ref().map(|state| state.size.clone());
@@ -182,6 +193,7 @@ impl<'a> Reader<'a> {
             leaders,
             size,
             nodes,
+            machines,
             state,
         }
     }

@@ -128,10 +128,10 @@ pub(crate) fn list(
         let node = nodes.entry(Some(member.name.clone())).or_insert_with(|| Node::without_data(&member.name, round_at));
         node.add_state(member, &state);
     }
-    // The issue about a crash loop keeps the first address of its node.
+    // The issue about a crash loop keeps the first address of its node, and one from a log can name its pod.
     let name_of = |issue: &IssueEvent, nodes: &BTreeMap<Option<Name>, Node>| match &issue.key.resource().node {
         name if nodes.contains_key(name) => name.clone(),
-        name => name.as_ref().map(|name| state.node(name).map_or(name, |node| &node.name).clone()),
+        name => name.as_ref().map(|name| state.resolve(name).map_or(name, |node| &node.name).clone()),
     };
     for issue in issues {
         let name = name_of(issue, &nodes);

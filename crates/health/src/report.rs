@@ -91,7 +91,7 @@ impl HealthReport {
 
     /// Returns whether the router has polled the cluster.
     pub fn has_data(&self) -> bool {
-        self.details.cluster.nodes.iter().any(|node| node.has_data)
+        self.details.cluster.nodes_and_machines().any(|node| node.has_data)
     }
 
     /// Returns whether the cluster has no problem, and no data is missing.
@@ -162,6 +162,13 @@ impl HealthReport {
     fn write_nodes(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let mut rows = vec![["Node", "Role", "Version", "Lag", "Memory", "Free space"].map(str::to_owned)];
         rows.extend(self.details.cluster.nodes.iter().map(|node| self.row(node)));
+        let machines = &self.details.cluster.machines;
+        if !machines.is_empty() {
+            rows.extend(
+                [[""; 6], ["Machine", "State", "", "", "Memory", "Free space"]].map(|row| row.map(str::to_owned)),
+            );
+            rows.extend(machines.iter().map(|machine| self.row(machine)));
+        }
         let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default();
         for row in &rows {
             let cells: Vec<String> =

@@ -146,7 +146,7 @@ impl Verdict {
         let name = cluster.name.as_deref().unwrap_or_default();
         let unknown =
             |reason: &str| (HealthState::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
-        let has_node = |health| cluster.nodes.iter().any(|node| node.health == health);
+        let has_node = |health| cluster.nodes_and_machines().any(|node| node.health == health);
         let (state, text) = if !has_node(Health::Up) {
             unknown("no node can be read")
         } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
@@ -185,10 +185,12 @@ impl Verdict {
 fn unknown_membership(state: &ClusterState) -> Option<String> {
     let voters = state.size.voters;
     let read = state.voters().filter(|node| node.presence == Presence::Up).count();
-    if state.size.is_in_doubt {
+    if let Some(address) = state.setup.foreign.first() {
+        Some(format!("{address} leads to another cluster"))
+    } else if state.size.is_in_doubt {
         Some("nodes may be missing".to_owned())
     } else if let Some(reported) = state.size.contradiction() {
-        Some(format!("its configured size is {voters}, but the server reports {reported}"))
+        Some(format!("its configured size is {voters}, but the nodes have the size {reported}"))
     } else if state.nodes.iter().any(|node| node.presence == Presence::NotReachableFromHere) {
         Some("some advertised addresses cannot be reached from here".to_owned())
     } else {

@@ -78,6 +78,12 @@ pub struct HttpTransport {
 }
 
 impl HttpTransport {
+    /// Closes the idle connections to a host, so that the next request follows a change of DNS or of a load balancer.
+    #[doc(hidden)]
+    pub fn close_idle(&self, address: &http::Uri) {
+        self.pool.close(address);
+    }
+
     /// Creates a transport with the default settings.
     ///
     /// # Errors

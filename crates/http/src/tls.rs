@@ -4,6 +4,7 @@ mod chain;
 mod expiry;
 mod files;
 mod hints;
+mod verified;
 mod verifier;
 
 use std::error::Error;

@@ -44,8 +44,8 @@ pub(crate) async fn run(args: InitArgs, context: &Context) -> Result<String, Fai
         }
     }
     settings.validate(&registry).map_err(Failure::Usage)?;
-    if !asks && settings.size.is_none() {
-        settings.size = settings.read_size(&registry).await;
+    if !asks {
+        settings.inspect_cluster(&registry).await;
     }
     // The secrets come first, so that `init` can be repeated if one cannot be written.
     for (name, secret) in &settings.secrets {

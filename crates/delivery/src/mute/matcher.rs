@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, configured_resource};
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, configured_resource, is_same_node, node_names};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
 use crate::{
@@ -129,18 +129,32 @@ impl MuteMatcher {
 
     fn matches_criteria(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
         let sees_labels = issue.origin() == Origin::Alert || (self.own_issues && issue.origin() == Origin::Own);
-        let covers_machine = || configured_resource(issue).is_some_and(|machine| self.resource.covers(&machine));
         !self.is_empty()
             && self.kind.as_ref().is_none_or(|kind| kind == issue.kind())
             && self.integration.as_deref().zip(integration).is_none_or(|(muted, name)| muted == name)
-            && (self.resource.is_empty() || self.resource.covers(issue.resource()) || covers_machine())
+            && (self.resource.is_empty() || self.resource.covers(issue.resource()) || self.covers_other_name(issue))
             && (self.labels.is_empty() || (sees_labels && self.labels.matches(labels)))
+    }
+
+    /// Returns whether the muted node is that of an own issue under another name, or the machine of its pod.
+    fn covers_other_name(&self, issue: &IssueKey) -> bool {
+        let resource = issue.resource();
+        let is_same = |muted: &Name| {
+            node_names(issue).any(|name| is_same_node(muted, name))
+                && self.resource.covers(&resource.clone().with_node(muted.clone()))
+        };
+        (issue.origin() == Origin::Own && resource.node.is_some() && self.resource.node.as_ref().is_some_and(is_same))
+            || configured_resource(issue).is_some_and(|machine| self.resource.covers(&machine))
     }
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
     pub fn note(&self, nodes: &[Resource]) -> Option<&'static str> {
         let named = self.resource.without_part();
-        let is_known = named.is_empty() || !self.episodes.is_empty() || nodes.iter().any(|node| named.covers(node));
+        let is_named = |node: &Resource| match named.node.as_ref().zip(node.node.as_ref()) {
+            Some((muted, name)) if is_same_node(muted, name) => named.covers(&node.clone().with_node(muted.clone())),
+            _ => named.covers(node),
+        };
+        let is_known = named.is_empty() || !self.episodes.is_empty() || nodes.iter().any(is_named);
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }
 

@@ -44,11 +44,6 @@ impl ClusterHistory {
         add(&mut self.instances, instance);
     }
 
-    /// Returns whether a member has run this process.
-    pub fn has_process(&self, instance: &str) -> bool {
-        self.instances.iter().any(|known| **known == *instance)
-    }
-
     /// Peers list a dead member with its last process, so a start counts even if the node was never reached.
     fn restarts(&mut self, entries: &[&Member]) -> Vec<ClusterChange> {
         let mut changes = Vec::new();

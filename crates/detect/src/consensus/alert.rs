@@ -2,9 +2,9 @@
 
 use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
-use super::ConsensusCheck;
 use super::commits::Commits;
 use super::fault::NodeFault;
+use super::{ConsensusCheck, edits};
 use crate::IssueDetails;
 use crate::figure::capitalized;
 use crate::kinds::metrics::COMMIT_WAIT;
@@ -51,10 +51,8 @@ impl Alerts<'_> {
     pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
         let summary = format!("{}; {}", fault.headline(node), self.headline());
         let mut remedy = fault.remedy(node, self.check.is_single_node());
-        if self.state.node(node).is_some_and(|node| node.is_read_only && node.is_down()) {
-            remedy = format!(
-                "{remedy} If you have removed this replica, set `removed = [\"{node}\"]` in the source, and reload."
-            );
+        if let Some(edit) = self.state.node(node).and_then(|node| edits::if_retired(node, self.state)) {
+            remedy = format!("{remedy} {edit}");
         }
         self.details(&summary, fault.cause(node), &remedy)
     }

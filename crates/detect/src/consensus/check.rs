@@ -49,7 +49,7 @@ impl ConsensusCheck {
         let availability = Availability::of(&responses, state);
         let (node_faults, undecided) = node_faults(&responses, state, links);
         links.add_faults(node_faults.keys());
-        let lacks_members = responses.all.iter().all(|response| response.voters() < state.size.voters.max(1));
+        let lacks_members = responses.all.iter().all(|response| response.voters() < state.size.fewest().max(1));
         let expected = views.expected.map(|voters| voters as usize).or(lacks_members.then_some(state.size.voters));
         let is_replica = |name: &Name| state.node(name).is_some_and(|node| node.is_read_only);
         let shows_cluster = node_faults.is_empty() || (lacks_members && node_faults.keys().all(is_replica));

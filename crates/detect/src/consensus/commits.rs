@@ -1,8 +1,9 @@
 //! Whether a cluster with a leader commits writes. Its gossip stays healthy while a disk hangs.
 
 use tidegate_event::Name;
+use tidegate_event::internal::host;
 
-use super::words::{host, list, with_verb};
+use super::words::{list, with_verb};
 use crate::figure::elapsed;
 
 /// What the positions of a round show about commits.

@@ -1,9 +1,10 @@
 //! The faults that a round of gossip can show, and their texts.
 
+use tidegate_event::internal::host;
 use tidegate_event::{Name, ViewError, ViewErrorKind};
 
 use super::commits::check_disks;
-use super::words::{host, list, with_verb};
+use super::words::{list, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
 
@@ -27,6 +28,13 @@ pub(super) enum NodeFault {
     },
     /// It is no longer listed, and the cluster has too few voting members.
     Missing,
+    /// It is down, and the leader already has all voters of its size.
+    Surplus {
+        leader: Name,
+        size: usize,
+        /// Whether it has logged that the leader shut it down.
+        is_logged: bool,
+    },
     /// It and all other nodes that respond list each other as dead.
     CutOff {
         others: Vec<Name>,
@@ -93,6 +101,8 @@ impl NodeFault {
             Self::Unreadable { error, .. } => format!("node {node} {}", failure(error.kind)),
             Self::Dead { .. } => format!("node {node} is listed as dead"),
             Self::Missing => format!("node {node} is missing"),
+            Self::Surplus { is_logged: true, .. } => format!("node {node} was shut down as surplus"),
+            Self::Surplus { .. } => format!("node {node} is down, and would be surplus"),
             Self::CutOff { .. } => format!("node {node} is cut off from the others"),
             Self::BrokenLink { others, .. } => match others.as_slice() {
                 [other] => format!("nodes {} and {} do not reach each other", node.min(other), node.max(other)),
@@ -123,6 +133,9 @@ impl NodeFault {
             }
             Self::Dead { reporters } => format!("{} {node} as dead.", with_verb(reporters, "list")),
             Self::Missing => format!("No node lists {node} any more, and the cluster has too few voting members."),
+            Self::Surplus { leader, size, .. } => format!(
+                "The leader {leader} has all {size} voting nodes of its ClusterSize, and shuts down any further one."
+            ),
             Self::CutOff { others } => {
                 format!("{node} responds, but lists {} as dead, and they list it as dead.", list(others))
             }
@@ -158,8 +171,13 @@ impl NodeFault {
         let machine = host(node);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
-            Self::Missing => format!(
-                "Start the node on {machine}. If it was removed on purpose, set `expected_nodes` of the source."
+            Self::Missing => format!("Start the node on {machine}."),
+            Self::Surplus { .. } => format!(
+                "Starting {node} cannot help yet. To keep it, first stop a node that is to leave, or raise ClusterSize on all \
+                 nodes."
+            ),
+            Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
+                "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
             ),
             Self::Dead { .. } => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
             Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(

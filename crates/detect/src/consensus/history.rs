@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::{ClusterState, Name, Resource, Sample};
+use tidegate_event::{ClusterState, Name, NodeState, Resource, Sample};
 
 use super::fault::NodeFault;
 use super::links::Links;
 use super::streak::Streak;
+use super::surplus::Surplus;
 use super::timing::Timing;
 use super::{ClusterConsensusBuilder, ConsensusCheck, Focus, positions};
 use crate::ClusterRound;
@@ -14,8 +15,6 @@ use crate::cluster::samples;
 use crate::resources::State;
 use crate::sequence::Span;
 
-/// From this number of recent starts, a node is in a crash loop. It is the default threshold of `node-restarting`.
-const CRASH_LOOP: u32 = 3;
 /// After this time without a start, a node has left its crash loop.
 const LONGEST_CRASH: i64 = 60_000;
 
@@ -23,6 +22,7 @@ const LONGEST_CRASH: i64 = 60_000;
 pub(super) struct History {
     timing: Timing,
     links: Links,
+    pub(super) surplus: Surplus,
     /// The samples since the last round, for a source that sends no state.
     pub(super) samples: Vec<Sample>,
     /// The writes or writers that waited in the last round, each with a summary.
@@ -85,6 +85,7 @@ impl History {
         positions::add_faults(&mut check, state, to_open.milliseconds);
         let restarted = self.add_starts(state, at);
         self.name_crash_loops(&mut check, at);
+        self.surplus.explain(&mut check.node_faults, state);
         let has_leader = check.leader().is_some();
         let is_new_outage = self.count_outage(has_leader, at, to_open);
         let is_converging = has_leader && self.outage_at.is_some_and(|last| (at - last).abs() <= to_open.milliseconds);
@@ -116,7 +117,7 @@ impl History {
             let (starts, at) = self.starts.entry(node.name.clone()).or_insert((0, now));
             if std::mem::replace(starts, node.recent_starts) < node.recent_starts {
                 *at = now;
-                restarted.extend((node.recent_starts < CRASH_LOOP).then(|| node.name.clone()));
+                restarted.extend((!node.keeps_restarting()).then(|| node.name.clone()));
             }
         }
         restarted
@@ -126,7 +127,7 @@ impl History {
     fn name_crash_loops(&self, check: &mut ConsensusCheck, now: i64) {
         for (node, fault) in &mut check.node_faults {
             if let Some(&(starts, at)) = self.starts.get(node)
-                && starts >= CRASH_LOOP
+                && starts >= NodeState::CRASH_LOOP
                 && (now - at).abs() <= LONGEST_CRASH
             {
                 *fault = NodeFault::Restarting { starts };

@@ -22,11 +22,3 @@ pub(super) fn with_verb(names: &[Name], verb: &str) -> String {
     let ending = if names.len() == 1 { "s" } else { "" };
     format!("{} {verb}{ending}", list(names))
 }
-
-/// Returns the host of `host:port`.
-pub(crate) fn host(node: &str) -> &str {
-    match node.rsplit_once(':') {
-        Some((host, port)) if port.parse::<u16>().is_ok() => host,
-        _ => node,
-    }
-}

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use tidegate_event::internal::{Kind, Need, Request, Shortage, Supply};
+use tidegate_event::internal::{Kind, Need, Request, Shortage, Supply, is_name_of};
 use tidegate_event::{Name, Resource};
 
 use super::part::{Entry, Part, Role};
 use super::result::NO_DATA_YET;
 use super::result::{CoverageLine, CoverageState};
 use super::scope::{Outage, Scope};
-use crate::consensus::host;
 
 pub(super) const POLL_ALL: &str = "list all nodes in `nodes`, or set `discover = true`";
 pub(super) const UNREACHABLE: &str = "the advertised addresses cannot be reached from here";
@@ -120,11 +119,19 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
     }
 }
 
-/// Returns whether a log has the name of a node without its port, or there is a further log for each node without one.
+/// Returns whether a log under another name is that of a node, or each node without a log can have one of the others.
 fn has_log_with_other_name(scope: &Scope, node: &Resource, need: Need) -> bool {
-    let logs = || scope.parts.iter().filter(|(_, part)| part.role == Role::Other && part.supply(need).is_some());
-    let unread = scope.parts.values().filter(|part| part.role != Role::Other && part.supply(need).is_none());
-    logs().any(|(log, _)| log.node.as_deref() == node.node.as_deref().map(host)) || logs().count() >= unread.count()
+    let parts = |is_log: bool| {
+        let is_selected =
+            move |part: &Part| (part.role == Role::Other) == is_log && part.supply(need).is_some() == is_log;
+        scope.parts.iter().filter(move |(_, part)| is_selected(part)).filter_map(|(resource, _)| resource.node.as_ref())
+    };
+    let (logs, nodes) = (|| parts(true), || parts(false));
+    let is_log_of = |log: &Name, node: &Name| is_name_of(log, node) || scope.machines.get(node) == Some(log);
+    let has_log = |node: &Name| logs().any(|log| is_log_of(log, node));
+    // A pod shows its machine only with its first line.
+    let unassigned = || logs().filter(|log| !nodes().any(|node| is_log_of(log, node))).count();
+    node.node.as_ref().is_some_and(has_log) || unassigned() >= nodes().filter(|node| !has_log(node)).count()
 }
 
 /// Records where the kind is watched, and where it has lost its data. The kinds that need a fallback report its loss.

@@ -17,6 +17,8 @@ const FORGET_AFTER: i64 = 3_600_000;
 pub(super) struct Scope {
     /// The cluster itself, its nodes, and their volumes.
     pub(super) parts: BTreeMap<Resource, Part>,
+    /// The machine on which each node has last written to a container log.
+    pub(super) machines: BTreeMap<Name, Name>,
     /// Whether the data from before the start is no longer expected.
     pub(super) is_past_startup: bool,
     /// Whether the coverage must be assessed again.
@@ -68,6 +70,7 @@ impl Scope {
             let part = self.parts.entry(cluster.clone().with_node(Name::clone(name))).or_default();
             self.has_changed |= std::mem::replace(&mut part.role, *role) != *role;
         }
+        self.machines.retain(|node, _| nodes.iter().any(|(name, _)| *name == node));
         let is_in_round = |resource: &Resource| nodes.iter().any(|(name, _)| resource.node.as_ref() == Some(name));
         // A derived state lists the unpolled members only while a node responds.
         let is_complete = nodes.iter().all(|(_, role)| *role != Role::Down);

@@ -25,6 +25,13 @@ impl CoverageTracker {
         }
     }
 
+    /// Records the machine whose container logs have a line of a polled node.
+    pub fn locate(&mut self, node: &Name, log: &Resource) {
+        if let Some((scope, machine)) = self.scope(log).zip(log.node.as_ref()) {
+            scope.has_changed |= scope.machines.insert(node.clone(), machine.clone()).as_ref() != Some(machine);
+        }
+    }
+
     fn signal(&mut self, signal: &Signal) {
         if let Some(round) = self.rounds.observe(signal) {
             return self.gossip(&round);

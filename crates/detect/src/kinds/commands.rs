@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::internal::{Kind, PLATFORM, nodes};
+use tidegate_event::internal::{Kind, PLATFORM, Pod, nodes};
 use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
 
-use crate::pod::Pod;
+use crate::remedy::shell_word;
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
 pub(crate) const ERRORS: &str = "journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'";
@@ -74,8 +74,7 @@ impl Platform {
                 ["docker logs -n 5000 CONTAINER 2>&1", "docker ps -a", "docker start CONTAINER"].map(str::to_owned)
             }
             Some("kubernetes") => {
-                let pod = node.and_then(|node| Pod::from_log(node).or_else(|| Pod::from_address(node)));
-                let pod = pod.map_or_else(|| "POD".to_owned(), Pod::arguments);
+                let pod = node.and_then(Pod::of).map_or_else(|| "POD".to_owned(), kubectl_arguments);
                 // The error is in the log of the former container.
                 let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
                 [
@@ -94,6 +93,11 @@ impl Platform {
             }
         })
     }
+}
+
+fn kubectl_arguments(pod: Pod<'_>) -> String {
+    let namespace = pod.namespace.map(|namespace| format!(" -n {}", shell_word(namespace)));
+    shell_word(pod.name) + &namespace.unwrap_or_default()
 }
 
 fn service(version: &str) -> Option<&'static str> {

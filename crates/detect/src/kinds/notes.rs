@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Kind, nodes, saved};
+use tidegate_event::internal::{Kind, is_name_of, node_names, saved};
 use tidegate_event::{IssueEvent, IssueKey, Resource, Sample};
 
 use super::metrics::MAINTENANCE;
-use crate::consensus::host;
-use crate::pod::is_pod_at;
 
 /// How long a task counts after its last sample. A node that crashes sends no more, and its alert must still name the task.
 const KEEP: TimeDelta = TimeDelta::minutes(10);
@@ -61,16 +59,17 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
         return None;
     }
     let logged = open.filter(|other| kind.explained_by.contains(&&**other.key.kind()));
-    let latest = logged.filter(|other| concerns(issue, other.key.resource())).max_by_key(|other| other.at)?;
+    let is_of_node = |other: &&IssueEvent| {
+        node_names(&other.key).any(|node| concerns(issue, &other.key.resource().clone().with_node(node.clone())))
+    };
+    let latest = logged.filter(is_of_node).max_by_key(|other| other.at)?;
     let reason = saved(&latest.key).reason.as_deref().unwrap_or(&latest.cause);
     Some(format!(" {}: {}.", latest.summary, reason.trim_end_matches('.')))
 }
 
-/// Returns whether an issue concerns a node. A log source may name the node without its port.
+/// Returns whether an issue concerns a node. Either can have the name from a log.
 pub fn concerns(issue: &IssueKey, other: &Resource) -> bool {
     let Some(other_node) = other.node.as_deref() else { return false };
-    let is_same = |node: &str| {
-        node == other_node || host(node) == other_node || node == host(other_node) || is_pod_at(other_node, node)
-    };
-    issue.resource().cluster == other.cluster && nodes(issue).iter().any(|node| is_same(node))
+    let is_same = |node: &str| is_name_of(other_node, node) || is_name_of(node, other_node);
+    issue.resource().cluster == other.cluster && node_names(issue).any(|node| is_same(node))
 }

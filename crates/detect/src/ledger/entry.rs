@@ -72,6 +72,7 @@ impl Entry {
         let (new, last) = (&content.saved, saved(&self.last.key));
         let has_other_labels = new.extra_labels != last.extra_labels
             || new.source_labels != last.source_labels
+            || new.node_address != last.node_address
             || new.incident != last.incident;
         content.severity != self.last.severity
             || content.stale != self.last.stale

@@ -68,6 +68,9 @@ pub enum Presence {
 }
 
 impl NodeState {
+    /// The number of recent starts from which a node is in a crash loop. It is the default threshold of `node-restarting`.
+    pub const CRASH_LOOP: u32 = 3;
+
     /// Creates a node of which only the name is known.
     pub fn new(name: Name) -> Self {
         Self { member: name.clone(), name, ..Self::default() }
@@ -81,6 +84,16 @@ impl NodeState {
     /// Returns whether it has responded, or a peer lists it as alive.
     pub fn is_alive(&self) -> bool {
         self.presence == Presence::Up || self.state.is_some()
+    }
+
+    /// Returns whether it is the leader or a follower that votes.
+    pub fn is_voting(&self) -> bool {
+        !self.is_read_only && matches!(self.role, Some(MemberRole::Leader | MemberRole::Follower))
+    }
+
+    /// Returns whether it has started at least three times in the last 15 minutes.
+    pub fn keeps_restarting(&self) -> bool {
+        self.recent_starts >= Self::CRASH_LOOP
     }
 
     /// Returns whether it is dead or missing.

@@ -15,6 +15,15 @@ pub struct ClusterSize {
     /// The number of nodes that have voted together, if that exceeds the configured size.
     #[serde(skip)]
     pub observed: Option<usize>,
+    /// The largest size that a running voter has reported, or else has run with. It needs that majority until it restarts.
+    #[serde(skip)]
+    pub of_processes: Option<usize>,
+    /// The `ClusterSize` of the leader, if the user may read it. The leader shuts down the voters beyond it.
+    #[serde(skip)]
+    pub of_leader: Option<usize>,
+    /// The largest size with which the leader could act as it does, such as 1 if it commits without followers.
+    #[serde(skip)]
+    pub at_most: Option<usize>,
     /// Whether the gossip has shown signs of further nodes.
     #[serde(rename = "in_doubt")]
     pub is_in_doubt: bool,
@@ -49,17 +58,19 @@ impl ClusterSize {
         matches!(self.source, SizeSource::Learned | SizeSource::Estimated) && self.voters > 1
     }
 
-    /// Returns the server's size if it differs from the configured one.
+    /// Returns the reported or observed size if it differs from the configured one.
     pub fn contradiction(&self) -> Option<usize> {
-        self.reported.filter(|reported| *reported != self.voters)
+        self.reported.or(self.observed).filter(|size| *size != self.voters)
     }
 
-    /// Returns the size for a decision that could stop all writes: the larger of two, and an assumed one rounded up to odd.
+    /// Returns the number of voters below which one is certainly missing.
+    pub fn fewest(&self) -> usize {
+        self.reported.max(self.reported.and(self.of_processes)).map_or(self.voters, |size| size.min(self.voters))
+    }
+
+    /// Returns the size for a decision that could stop all writes: the largest one, and an assumed one rounded up to odd.
     pub fn for_stop_check(&self) -> usize {
-        if self.is_assumed() {
-            self.voters | 1
-        } else {
-            self.voters.max(self.reported.or(self.observed).unwrap_or_default())
-        }
+        let voters = if self.is_assumed() { self.voters | 1 } else { self.voters };
+        voters.max(self.reported.or(self.observed).max(self.of_processes).unwrap_or_default())
     }
 }

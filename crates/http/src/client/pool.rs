@@ -57,6 +57,11 @@ impl Pool {
         idle.pop_if(|(_, used_at)| used_at.elapsed() < self.idle_timeout).map(|(stream, _)| stream)
     }
 
+    /// Closes the idle connections to the host of `address`.
+    pub(super) fn close(&self, address: &Uri) {
+        self.lock().idle.remove(&host(address));
+    }
+
     /// Queues a request for the next idle connection. Also returns the host's permits for abandoned connects.
     pub(super) fn wait(self: &Arc<Self>, address: &Uri) -> (oneshot::Receiver<Stream>, Arc<Semaphore>) {
         let (sender, receiver) = oneshot::channel();

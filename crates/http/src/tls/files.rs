@@ -1,6 +1,6 @@
 //! TLS settings from PEM files. Each new connection uses their current content.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -56,10 +56,13 @@ pub fn from_files(
 }
 
 #[derive(Debug)]
-pub(super) struct CaFile(Renewed<Arc<SelfSigned>, SettingError>);
+pub(super) struct CaFile {
+    pub(super) path: PathBuf,
+    verifier: Renewed<Arc<SelfSigned>, SettingError>,
+}
 
 impl CaFile {
-    fn open(path: &Path) -> Result<Arc<Self>, SettingError> {
+    pub(super) fn open(path: &Path) -> Result<Arc<Self>, SettingError> {
         static FILES: InUse<CaFile> = InUse::empty();
         match FILES.find(path) {
             Some(file) if is_empty_file(path) => Ok(file),
@@ -67,8 +70,8 @@ impl CaFile {
         }
     }
 
-    fn read(path: &Path) -> Result<Self, SettingError> {
-        let path = path.to_owned();
+    fn read(file: &Path) -> Result<Self, SettingError> {
+        let path = file.to_owned();
         let paths = vec![path.clone()];
         let build = move |build| {
             // Deployments without a private CA often mount an empty file.
@@ -81,11 +84,11 @@ impl CaFile {
                 inner.ok_or_else(|| unusable(CA_FILE, &path)(invalid("the system rejects its certificates")))?;
             Ok(Arc::new(SelfSigned::new(inner, extra, false)))
         };
-        Renewed::new(paths, build).map(Self)
+        Ok(Self { path: file.to_owned(), verifier: Renewed::new(paths, build)? })
     }
 
     pub(super) fn certificates(&self) -> Arc<[CertificateDer<'static>]> {
-        self.0.current().configured.as_slice().into()
+        self.verifier.current().configured.as_slice().into()
     }
 }
 
@@ -98,7 +101,7 @@ impl ServerCertVerifier for CaFile {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.0.current().verify_server_cert(certificate, intermediates, name, ocsp_response, now)
+        self.verifier.current().verify_server_cert(certificate, intermediates, name, ocsp_response, now)
     }
 
     fn verify_tls12_signature(
@@ -107,7 +110,7 @@ impl ServerCertVerifier for CaFile {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.last().verify_tls12_signature(message, certificate, signature)
+        self.verifier.last().verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
@@ -116,11 +119,11 @@ impl ServerCertVerifier for CaFile {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.last().verify_tls13_signature(message, certificate, signature)
+        self.verifier.last().verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.last().supported_verify_schemes()
+        self.verifier.last().supported_verify_schemes()
     }
 }
 

@@ -34,7 +34,8 @@ use tidegate_detect::{
 };
 use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, is_built_in_metric, set_problem};
 use tidegate_event::{
-    EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
+    ClusterChange, EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity,
+    Signal,
 };
 use tidegate_store::{Change, StateStore};
 
@@ -229,7 +230,10 @@ impl Issues {
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
         if let Some(round) = self.rounds.observe(signal) {
-            self.ledger.observe_gossip(round.views);
+            if round.state.changes.contains(&ClusterChange::Moved) {
+                effects = self.close_former_cluster(&round.views.resource);
+            }
+            self.ledger.observe_round(&round);
             self.evidence.add_round(&round);
             effects.changes.extend(self.stories.clusters.observe(&round));
         }

@@ -83,7 +83,9 @@ async fn run_observed(
     let clock = ScriptedClock(incident.started + Duration::from_secs_f64(start) - BEFORE, Instant::now());
     let recording = incident.recording_from(start, &setup.network());
     let cluster = Cluster::builder().with_cluster("orders").with_recording(recording);
-    let cluster = setup.build(cluster.with_speed(1.0).with_clock(clock)).await;
+    let started = incident.started;
+    let cluster =
+        setup.build(cluster.with_speed(1.0).with_clock(clock), move || (clock.now() - started).num_seconds()).await;
     assert_eq!(cluster.scenes()[1].at, BEFORE);
     let events = Events::default();
     let router = router(clock, &events).with_source_watching(cluster.clone(), cluster.resources());

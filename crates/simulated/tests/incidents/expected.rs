@@ -153,6 +153,8 @@ fn setup(incident: &DeValue<'_>) -> Setup {
     Setup {
         discover: source("discover").and_then(DeValue::as_bool).unwrap_or_default(),
         physical_memory: source("physical_memory").map(|size| gibibytes(size).expect("a size in GiB") << 30),
+        moves: list(incident, "moves").map(hosts).collect(),
+        nodes: list(incident, "nodes").map(number).collect(),
         services: list(incident, "services").map(hosts).collect(),
     }
 }

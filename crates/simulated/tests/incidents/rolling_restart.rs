@@ -16,7 +16,13 @@ use crate::setup::Setup;
 
 /// With polls from this second on, a restart opens `cluster-consensus` in both recordings.
 const START: f64 = 6.0;
-static SETUP: Setup = Setup { discover: false, physical_memory: Some(24 << 30), services: Vec::new() };
+static SETUP: Setup = Setup {
+    discover: false,
+    physical_memory: Some(24 << 30),
+    services: Vec::new(),
+    moves: Vec::new(),
+    nodes: Vec::new(),
+};
 
 fn mute(now: DateTime<Utc>) -> Mute {
     let mut request = NewMute::default();

@@ -16,6 +16,10 @@ pub(crate) struct Setup {
     pub(crate) physical_memory: Option<u64>,
     /// The nodes of each service, by the last part of their addresses.
     pub(crate) services: Vec<Vec<i64>>,
+    /// The second at which each service moves, and its new node.
+    pub(crate) moves: Vec<Vec<i64>>,
+    /// The nodes that are configured by their own addresses, if not all.
+    pub(crate) nodes: Vec<i64>,
 }
 
 impl Setup {
@@ -25,16 +29,24 @@ impl Setup {
         if self.discover { own_network() } else { RECORDED.to_owned() }
     }
 
-    /// Starts the services, and creates the cluster.
-    pub(crate) async fn build(&self, mut cluster: ClusterBuilder) -> Cluster {
-        let mut services = Vec::new();
-        for (number, hosts) in (51..).zip(&self.services) {
+    /// Starts the services, and creates the cluster. `now` returns the second of the recording.
+    pub(crate) async fn build(
+        &self,
+        mut cluster: ClusterBuilder,
+        now: impl Fn() -> i64 + Copy + Send + 'static,
+    ) -> Cluster {
+        let address = |host: &i64| format!("{}{host}:2113", self.network()).parse().expect("an address");
+        let mut services: Vec<SocketAddr> = self.nodes.iter().map(address).collect();
+        for (number, (index, hosts)) in (51..).zip(self.services.iter().enumerate()) {
             assert!(self.discover, "`services` requires `discover`");
-            let nodes = hosts.iter().map(|host| format!("{}{host}:2113", self.network()).parse().expect("an address"));
-            let nodes: Vec<SocketAddr> = nodes.collect();
-            let listener = TcpListener::bind(format!("{}{number}:2113", self.network())).await.expect("a free address");
-            services.push(listener.local_addr().expect("an address"));
-            tokio::spawn(forward(listener, move || nodes.clone()));
+            let nodes: Vec<SocketAddr> = hosts.iter().map(address).collect();
+            let moved = self.moves.get(index).map(|moved| (moved[0], address(&moved[1])));
+            let listener = TcpListener::bind(address(&number)).await.expect("a free address");
+            services.push(address(&number));
+            tokio::spawn(forward(listener, move || match moved {
+                Some((at, node)) if now() >= at => vec![node],
+                _ => nodes.clone(),
+            }));
         }
         if self.discover {
             cluster = cluster.with_discovery_from(services);

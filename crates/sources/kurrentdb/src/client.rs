@@ -14,11 +14,12 @@ use chrono::{DateTime, Utc};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, StatusCode};
 use tidegate_base::{Clock, Secret};
-use tidegate_http::tls::{Expiry, Tls};
+use tidegate_http::tls::Tls;
 use tidegate_http::{HttpTransport, Transport as _, TransportError};
 use zeroize::Zeroizing;
 
 use self::certificate::CertificateReader;
+pub(crate) use self::certificate::Chain;
 pub(crate) use self::ramp::Ramp;
 use crate::address::Address;
 
@@ -88,10 +89,10 @@ impl Client {
         Ok(Self { http, certificates, ramp: Ramp::default() })
     }
 
-    /// Returns the certificate that expires first in the chain that `node` presents to a new connection.
-    pub(crate) async fn certificate_expiry(&self, node: &Address) -> Option<Expiry> {
+    /// Returns the certificate chain that `node` presents to a new connection.
+    pub(crate) async fn certificate_chain(&self, node: &Address) -> Option<Chain> {
         let addresses = self.http.resolve(node.host(), node.port(), DNS_TIMEOUT).await.ok()?;
-        self.certificates.first_expiry(node.host(), &addresses).await
+        self.certificates.read(node.host(), &addresses).await
     }
 
     /// # Errors

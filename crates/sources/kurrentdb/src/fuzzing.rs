@@ -26,7 +26,7 @@ pub fn gossip(bodies: &[&[u8]]) {
     let mut tracker = ClusterTracker::new(Arc::clone(&source.inner.gossip), None);
     for _ in 0..2 {
         let mut responses = responses();
-        tracker.screen(&mut responses);
+        tracker.screen(&mut responses, chrono::DateTime::UNIX_EPOCH);
         let views = tracker.track(responses, &Observations::default()).views;
         assert_eq!(views.nodes.len(), bodies().count(), "one view for each node");
         check_first_and_last_are_equal(&views);

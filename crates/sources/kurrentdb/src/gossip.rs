@@ -2,9 +2,10 @@
 
 mod comparison;
 mod entries;
+mod identity;
+mod majority;
 mod members;
 mod memory;
-mod own_cluster;
 mod path_recording;
 mod positions;
 mod recording;

@@ -18,6 +18,7 @@ use tidegate_http::tls::Expiry;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use crate::client::Chain;
 use crate::gossip::{GossipSettings, Intervals, Retry, Round, RoundPoller, Schedule};
 use crate::latest::Latest;
 use crate::list::Origin;
@@ -99,15 +100,20 @@ impl GossipPoller {
         let unread = self.take_unread_certificates();
         let began = Instant::now();
         let client = &*Arc::clone(&self.client);
-        let certificates = join_all(unread.iter().map(|node| client.certificate_expiry(node)));
+        let certificates = join_all(unread.iter().map(|node| client.certificate_chain(node)));
         let calls = self.latest.take_calls();
         let retry = if is_regular || self.rounds == 0 { Retry::All } else { Retry::Nodes };
-        let (round, certificates) = join(self.poller.poll(retry, calls), certificates).await;
+        let (mut round, certificates) = join(self.poller.poll(retry, calls), certificates).await;
 
         let was_frequent = self.schedule.is_rechecking();
         self.schedule.finish_round(began, round.outcome);
         let is_frequent = was_frequent || self.schedule.is_rechecking();
-        let (at, nodes) = (round.views.at, self.poller.nodes());
+        let (at, mut nodes) = (round.views.at, self.poller.nodes());
+        // The metrics of another cluster must not open or close issues of this one.
+        nodes.retain(|node| !round.state.setup.foreign.contains(&node.name));
+        let chains = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
+        let chains: Vec<(&Node, Chain)> = chains.filter_map(|(node, chain)| Some((node, chain?))).collect();
+        round.state.setup.unverified = self.unverified(&nodes, &chains);
         let advice = self.advice(&round);
         let mut signals = self.retirements(&round.ended);
         signals.extend(if is_frequent { self.timing(at) } else { Vec::new() });
@@ -117,10 +123,19 @@ impl GossipPoller {
         let state = Arc::new(round.state);
         self.publish(&state, &nodes, at);
         signals.extend(state.into_signals(round.views));
-        let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
-        signals.extend(dates.filter_map(|(node, expiry)| self.certificate_expiry(node, expiry?, at)));
+        signals.extend(chains.into_iter().filter_map(|(node, chain)| self.certificate_expiry(node, chain.expiry, at)));
         signals.extend(advice);
         GossipRound { signals, cursor: self.poller.tracker.take_cursor(), nodes }
+    }
+
+    /// Returns the nodes whose last certificate is from a CA that has left the CA file.
+    fn unverified(&self, nodes: &[Node], chains: &[(&Node, Chain)]) -> Vec<Name> {
+        let last = &self.latest.lock().state.setup.unverified;
+        let is_outdated = |node: &&Node| match chains.iter().find(|(read, _)| read == node) {
+            Some((_, chain)) => chain.is_outdated,
+            None => last.contains(&node.name),
+        };
+        nodes.iter().filter(is_outdated).map(|node| node.name.clone()).collect()
     }
 
     fn publish(&self, state: &Arc<ClusterState>, nodes: &[Node], at: DateTime<Utc>) {

@@ -5,9 +5,8 @@ use http::StatusCode;
 use serde_json::Value;
 use tidegate_base::Clock;
 use tidegate_http::is_loopback;
-use tidegate_http::tls::Expiry;
 
-use crate::client::{Client, Credentials, Request, RequestError, Response};
+use crate::client::{Chain, Client, Credentials, Request, RequestError, Response};
 use crate::node::Node;
 
 /// The reason for a response that the source cannot interpret.
@@ -94,9 +93,16 @@ impl NodeClient {
         serde_json::from_slice(&response.body).map_err(|_| UNKNOWN_FORMAT.to_owned())
     }
 
-    /// Returns the certificate that expires first in the chain that `node` presents to a new connection.
-    pub(crate) async fn certificate_expiry(&self, node: &Node) -> Option<Expiry> {
-        if node.is_plain { None } else { self.client.certificate_expiry(&node.address).await }
+    /// Returns the certificate chain that `node` presents to a new connection.
+    pub(crate) async fn certificate_chain(&self, node: &Node) -> Option<Chain> {
+        if node.is_plain { None } else { self.client.certificate_chain(&node.address).await }
+    }
+
+    /// Lets the next request to `node` open a new connection.
+    pub(crate) fn disconnect(&self, node: &Node) {
+        if let Ok(url) = node.url("/").parse() {
+            self.client.http.close_idle(&url);
+        }
     }
 
     /// Returns the credentials, unless they would be exposed: a node found by gossip can advertise any address.

@@ -60,11 +60,24 @@ struct ClusterPage<'a> {
     drawing: Option<Drawing<'a>>,
     /// The writes and the consumers.
     charts: Vec<Chart>,
-    nodes: Page<(&'a Node, Vec<Trend>)>,
+    nodes: Page<Charted<'a>>,
     /// That of the cluster, or of each machine on the page.
     coverages: Vec<&'a Coverage>,
     mutes: Vec<Mute>,
 }
+
+impl ClusterPage<'_> {
+    /// Returns the lists on this page, with their headings.
+    fn lists(&self) -> Vec<(&'static str, Vec<&Charted<'_>>)> {
+        let is_node = |(node, _): &&Charted<'_>| node.is_member || self.cluster.machines.is_empty();
+        let (nodes, machines): (Vec<_>, Vec<_>) = self.nodes.items.iter().partition(is_node);
+        let nodes = (!nodes.is_empty() || machines.is_empty()).then_some(("Nodes", nodes));
+        nodes.into_iter().chain((!machines.is_empty()).then_some(("Machines", machines))).collect()
+    }
+}
+
+/// A node or a machine with its charts.
+type Charted<'a> = (&'a Node, Vec<Trend>);
 
 /// A short text, and the class that gives it its colour.
 struct Mark {
@@ -101,10 +114,10 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let details = clusters::find(monitor, name).await?;
     let cluster = &details.cluster;
     // The nodes keep the order of the drawing, unless a failing one could be on a later page.
-    let is_paged = cluster.nodes.len() > ITEMS;
-    let nodes = paging.select(&cluster.nodes, |node| {
+    let is_paged = cluster.nodes_and_machines().count() > ITEMS;
+    let nodes = paging.select(cluster.nodes_and_machines(), |node| {
         let urgency = if is_paged { urgency(node) } else { 0 };
-        format!("{urgency}{}{}", u8::from(node.read_only), name_of(node))
+        format!("{urgency}{}{}", if node.is_member { u8::from(node.read_only) } else { 2 }, name_of(node))
     });
     let (readings, now) = (monitor.handle.readings(), monitor.now());
     let nodes = nodes.map(|node| (node, trend::of_node(readings, node)));
@@ -178,7 +191,7 @@ fn row_mutes<'a>(mutes: &'a [Mute], cluster: &Cluster) -> Muted<'a> {
 
 /// Returns the highest current value of a metric in a cluster.
 fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
-    let readings = cluster.nodes.iter().flat_map(|node| &node.readings);
+    let readings = cluster.nodes_and_machines().flat_map(|node| &node.readings);
     let current = readings.filter(|Latest { sample, current }| *current && *sample.name == *metric);
     let highest = current.map(|latest| &latest.sample).max_by(|a, b| a.value().total_cmp(&b.value()));
     highest.map(layout::value)

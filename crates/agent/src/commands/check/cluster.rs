@@ -25,10 +25,11 @@ pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Prob
     if cluster.gossip_interval().is_none() || state.nodes.iter().all(|node| !node.is_alive()) {
         return Probe { inspection, summary: None, is_complete: true };
     }
-    let warning = SetupWarning::Size.details(cluster.cluster(), &state);
+    let warnings = [SetupWarning::Size, SetupWarning::Nodes].into_iter();
+    let warnings = warnings.filter_map(|warning| warning.details(cluster.cluster(), &state));
     inspection
         .advice
-        .extend(warning.map(|warning| format!("{}. {} {}", warning.summary, warning.cause, warning.remedy)));
+        .extend(warnings.map(|warning| format!("{}. {} {}", warning.summary, warning.cause, warning.remedy)));
     let missing = state.size.voters.saturating_sub(state.voters().count());
     if missing > 0 {
         inspection.failures.push(format!("the gossip lacks {missing} of {} voting nodes", state.size.voters));
@@ -37,7 +38,9 @@ pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Prob
     if alive > state.size.voters {
         inspection.failures.push(format!("{alive} voting nodes run, but the size is {}", state.size.voters));
     }
-    let is_complete = !state.size.is_in_doubt && state.nodes.iter().all(|node| node.presence == Presence::Up);
+    let is_complete = state.setup.foreign.is_empty()
+        && !state.size.is_in_doubt
+        && state.nodes.iter().all(|node| node.presence == Presence::Up);
     Probe { inspection, summary: Some(summary(&state)), is_complete }
 }
 

@@ -76,6 +76,9 @@ pub(super) fn with_flags(text: &str) -> String {
         ("physical_cores", "--cores"),
         ("physical_memory", "--memory"),
         ("List all nodes in `nodes`, or set `discover = true`", "List the addresses of all nodes"),
+        ("to `nodes`", "to the addresses"),
+        ("from `nodes`", "from the addresses"),
+        (", and reload.", "."),
     ];
     replacements.into_iter().fold(text.to_owned(), |text, (key, flag)| text.replace(key, flag))
 }

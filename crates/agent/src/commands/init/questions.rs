@@ -57,7 +57,7 @@ impl Dialogue<'_> {
                 Ok(())
             })?;
         }
-        self.settings.size = self.settings.read_size(self.registry).await;
+        self.settings.inspect_cluster(self.registry).await;
         if self.settings.size.is_none() {
             self.ask("Number of voting nodes, the server's ClusterSize (empty: estimate it)", |settings, answer| {
                 settings.size =

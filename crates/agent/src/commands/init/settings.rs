@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tidegate::base::Secret;
 use tidegate::config::{Config, ConfigError, Plan, Registry};
+use tidegate::event::{ClusterState, Presence};
 use tokio::time::timeout;
 
 use super::integration::Integration;
@@ -52,6 +53,8 @@ pub(super) struct Settings {
     pub(super) ca_file: Option<String>,
     /// The number of voting nodes.
     pub(super) size: Option<u32>,
+    /// Whether an advertised address has failed, so that discovery would not work.
+    has_unreachable_members: bool,
     pub(super) cores: Option<u32>,
     pub(super) memory: Option<String>,
     pub(super) integrations: Vec<Integration>,
@@ -77,8 +80,14 @@ impl Settings {
         Ok(self.build(registry)?.warnings().iter().map(|warning| warning.message().to_owned()).collect())
     }
 
-    /// Returns the server's `ClusterSize`, if the nodes respond and the user may read it.
-    pub(super) async fn read_size(&self, registry: &Registry) -> Option<u32> {
+    /// Tests whether discovery works, and reads the server's `ClusterSize` unless a size is set.
+    pub(super) async fn inspect_cluster(&mut self, registry: &Registry) {
+        let Some(state) = self.read_state(registry).await else { return };
+        self.size = self.size.or(state.size.reported.and_then(|size| size.try_into().ok()));
+        self.has_unreachable_members = state.nodes.iter().any(|node| node.presence == Presence::NotReachableFromHere);
+    }
+
+    async fn read_state(&self, registry: &Registry) -> Option<ClusterState> {
         let mut cluster = self.build(registry).ok()?.sources().iter().find_map(|source| source.kurrentdb().cloned())?;
         if let Some(user) = &self.user {
             let saved = || Secret::from_file(self.secret_path(PASSWORD_FILE));
@@ -86,7 +95,7 @@ impl Settings {
             password.reveal().ok()?;
             cluster = cluster.with_login(user.clone(), password);
         }
-        timeout(SIZE_TIMEOUT, cluster.state()).await.ok()?.size.reported?.try_into().ok()
+        timeout(SIZE_TIMEOUT, cluster.state()).await.ok()
     }
 
     fn build(&self, registry: &Registry) -> Result<Plan, String> {
@@ -179,8 +188,8 @@ impl Settings {
     fn kurrentdb(&self, password: &str) -> String {
         let nodes: Vec<String> = self.nodes.iter().map(|node| quote(node)).collect();
         let credentials = |user: &str| format!("{{ username = {}, password = {password} }}", quote(user));
-        // Otherwise the loss of this node would look like an outage of the cluster.
-        let discovers = matches!(&self.nodes[..], [node] if !node.contains(','));
+        // With a single address, the loss of its node would otherwise look like an outage of the cluster.
+        let discovers = !self.has_unreachable_members || matches!(&self.nodes[..], [node] if !node.contains(','));
         [
             "[[source]]\ntype = \"kurrentdb\"\n".to_owned(),
             format!("cluster = {}\n", quote(self.cluster.as_deref().unwrap_or("kurrentdb"))),

@@ -3,6 +3,7 @@
 mod recent_lines;
 mod recording;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -132,11 +133,17 @@ impl Recorder {
 }
 
 impl Issues {
-    /// Keeps a log line for the evidence.
+    /// Keeps a log line for the evidence. That of a pod belongs to its polled node.
     pub(in crate::engine) fn add_line(&mut self, event: &Arc<Event>) {
         let Event::Log(line) = &**event else { return };
         let Recorder { lines, listeners, recordings, .. } = &mut self.evidence;
-        let writer = writer(line);
+        let mut writer = writer(line);
+        if let Cow::Owned(pod) = &mut writer
+            && let Some(node) = self.ledger.polled_node(pod)
+        {
+            self.coverage.locate(node, &line.resource);
+            pod.node = Some(node.clone());
+        }
         lines.add(event, line, &writer);
         for (episode, _, left) in
             listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource, &writer))

@@ -1,6 +1,8 @@
 //! Retires resources, which closes their issues, and reinstates them.
 
-use tidegate_event::Resource;
+use tidegate_detect::internal::NO_LONGER_MONITORED;
+use tidegate_event::internal::{Kind, Need};
+use tidegate_event::{IssueKey, Resource, Signal};
 
 use super::Issues;
 use crate::engine::effects::Effects;
@@ -16,6 +18,26 @@ impl Issues {
             effects.events.extend(self.ledger.retire(resource, why, self.clock.now()));
             effects.changes.push(self.save_catalog());
         }
+    }
+
+    /// Closes the issues that the source of a cluster has measured, before it follows another one.
+    ///
+    /// Retiring the cluster would also close Prometheus alerts, and the issues of logs and machines that are still monitored.
+    pub(super) fn close_former_cluster(&mut self, cluster: &Resource) -> Effects {
+        let is_polled = |kind: &Kind| {
+            kind.needs
+                .iter()
+                .any(|need| matches!(need, Need::Gossip | Need::Metric(_) | Need::Request(_) | Need::Checkpoint))
+        };
+        let retired = Signal::Retired { resource: cluster.clone(), why: NO_LONGER_MONITORED.to_owned() };
+        self.call_detectors(None, |detector, findings| {
+            if Kind::named(detector.kind()).is_some_and(is_polled) && detector.status().is_none() {
+                detector.observe(&retired, findings);
+                detector.observe(&Signal::Restored { resource: cluster.clone() }, findings);
+            }
+        });
+        let is_former = |key: &IssueKey| cluster.covers(key.resource()) && Kind::of(key).is_some_and(is_polled);
+        self.close(self.find_open(|key| is_former(key).then(|| NO_LONGER_MONITORED.to_owned())))
     }
 
     /// Returns whether the resource, or one that belongs to it, was retired.

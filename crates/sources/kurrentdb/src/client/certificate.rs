@@ -1,4 +1,4 @@
-//! Reads the expiry date of the certificate chain that a node presents to new connections.
+//! Reads the certificate chain that a node presents to new connections.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,6 +15,15 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 use super::TIMEOUT;
+
+/// The certificate chain of a node.
+#[derive(Debug)]
+pub(crate) struct Chain {
+    /// The certificate that expires first.
+    pub(crate) expiry: Expiry,
+    /// Whether its CA has left the CA file.
+    pub(crate) is_outdated: bool,
+}
 
 /// Opens TLS connections to read certificates. They carry no data, so any certificate is accepted, even an expired one.
 #[derive(Debug)]
@@ -33,16 +42,18 @@ impl CertificateReader {
         Self { tls: Arc::new(tls), authorities }
     }
 
-    /// Returns the certificate that expires first; `None` if there is no TLS connection in time.
-    pub(super) async fn first_expiry(&self, host: &str, addresses: &[SocketAddr]) -> Option<Expiry> {
+    /// Returns the chain; `None` if there is no TLS connection in time.
+    pub(super) async fn read(&self, host: &str, addresses: &[SocketAddr]) -> Option<Chain> {
         let read = async {
             let name = ServerName::try_from(host.to_owned()).ok()?;
             let stream = TcpStream::connect(addresses).await.ok()?;
-            let mut stream = TlsConnector::from(Arc::clone(&self.tls)).connect(name, stream).await.ok()?;
-            let expiry = self.authorities.first_expiry(stream.get_ref().1.peer_certificates()?);
+            let mut stream = TlsConnector::from(Arc::clone(&self.tls)).connect(name.clone(), stream).await.ok()?;
+            let chain = stream.get_ref().1.peer_certificates()?;
+            let (expiry, is_outdated) =
+                (self.authorities.first_expiry(chain), self.authorities.is_outdated(chain, &name));
             // The node would log an error for a connection that ends without a closing message.
             let _ = stream.shutdown().await;
-            expiry
+            Some(Chain { expiry: expiry?, is_outdated })
         };
         timeout(TIMEOUT / 3 * 2, read).await.ok()?
     }

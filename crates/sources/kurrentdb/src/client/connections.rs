@@ -38,7 +38,8 @@ impl Connections {
 fn build_client(files: &TlsFiles) -> Result<Client, KurrentDbError> {
     let file_error = |key, message: String| KurrentDbError::new(KurrentDbErrorKind::File, key, message);
     let tls = files.load().map_err(|error| file_error(error.key(), error.to_string()))?;
-    Client::new(tls).map_err(|error| file_error("ca_file", format!("cannot create an HTTP client: {error}")))
+    Client::new(tls.keeping_verified())
+        .map_err(|error| file_error("ca_file", format!("cannot create an HTTP client: {error}")))
 }
 
 impl fmt::Debug for Connections {

@@ -146,6 +146,6 @@ pub(crate) struct Properties {
 }
 
 /// Returns the start of an ID, as the views have it.
-pub(super) fn short(id: &str) -> &str {
+fn short(id: &str) -> &str {
     id.char_indices().nth(ID_LENGTH).map_or(id, |(end, _)| &id[..end])
 }

@@ -3,6 +3,7 @@
 //! A node that returns with another address is a new member. Nothing links it to the former one, which stays in the gossip
 //! for 30 minutes. So the dead members beyond the size of the cluster count as replaced.
 
+mod last_seen;
 mod names;
 
 use std::collections::BTreeMap;
@@ -10,10 +11,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{ClusterChange, Name, NodeState};
 
+use self::last_seen::LastSeen;
 pub(super) use self::names::Standby;
 use super::GossipSettings;
 use super::entries::Entries;
-use super::response::GossipMember;
+use super::response::{Gossip, GossipMember};
 use crate::address::Address;
 
 /// The time in which the gossip notices a death. A new pod can start before that.
@@ -35,6 +37,8 @@ pub(super) struct Members {
     removed: Vec<Address>,
     /// The addresses that are not polled as nodes.
     standby: BTreeMap<Name, Standby>,
+    /// The addresses in the key `removed`, each with the process that it meant.
+    dismissed: BTreeMap<Address, Option<Name>>,
 }
 
 #[derive(Debug, Hash, Serialize, Deserialize)]
@@ -50,6 +54,7 @@ pub(super) struct KnownMember {
     unused_alias: Option<Name>,
     /// The process that last responded at the polled address.
     responded: Option<Name>,
+    pub(super) last_seen: Option<LastSeen>,
     dead_since: Option<i64>,
     /// When it joined, while it can still replace a member.
     joined_at: Option<i64>,
@@ -85,6 +90,10 @@ impl KnownMember {
 
     pub(super) fn has_address(&self, address: &Address) -> bool {
         self.addresses().any(|known| known == address)
+    }
+
+    fn is_replica_at(&self, address: &Address) -> bool {
+        self.is_read_only && (self.address == *address || self.name() == address.name())
     }
 
     fn addresses(&self) -> impl Iterator<Item = &Address> {
@@ -161,6 +170,7 @@ impl Members {
             polled_as: None,
             unused_alias: None,
             responded: None,
+            last_seen: None,
             dead_since: None,
             joined_at,
         });
@@ -198,6 +208,7 @@ impl Members {
         settings: &GossipSettings,
         turnover: &mut Turnover,
     ) {
+        let has_old_voters = !self.has_only_new_voters();
         while self.voters().count() > size {
             let dead = || self.voters().filter(|member| !member.is_alive());
             let Some(new) = self.newcomer(|member| !member.is_read_only) else {
@@ -215,7 +226,8 @@ impl Members {
             }
             // The gossip may not have noticed the death of its predecessor yet.
             let is_long_dead = |member: &KnownMember| member.dead_since.is_some_and(|died| now - died > NEW_FOR);
-            if new.joined_at.is_some_and(|joined| (now - joined).abs() <= NOTICE_TIME) && dead().all(is_long_dead) {
+            let has_just_joined = new.joined_at.is_some_and(|joined| (now - joined).abs() <= NOTICE_TIME);
+            if has_old_voters && has_just_joined && dead().all(is_long_dead) {
                 return;
             }
             // Two different lasting names are two different nodes.
@@ -227,9 +239,9 @@ impl Members {
 
     /// Removes the dead replicas that are configured as removed, were never polled, or have returned with a new address.
     pub(super) fn remove_replicas(&mut self, settings: &GossipSettings, turnover: &mut Turnover) {
-        for removed in &settings.removed {
-            let is_named = |member: &KnownMember| member.address == *removed || member.name() == removed.name();
-            if let Some(member) = self.last_died(|member| member.is_read_only && is_named(member)) {
+        for (address, process) in self.dismissed.clone() {
+            let is_meant = |member: &KnownMember| member.responded.is_none() || member.responded == process;
+            if let Some(member) = self.last_died(|member| member.is_replica_at(&address) && is_meant(member)) {
                 self.remove(&member.address.clone(), turnover);
             }
         }
@@ -242,6 +254,44 @@ impl Members {
             && (-NOTICE_TIME..=REPLICA_GAP).contains(&(joined - died))
         {
             self.replace(&dead.address.clone(), &new.address.clone(), turnover);
+        }
+    }
+
+    /// Records the processes that the new addresses in the key `removed` mean.
+    pub(super) fn dismiss(&mut self, removed: &[Address]) {
+        self.dismissed.retain(|address, _| removed.contains(address));
+        for address in removed {
+            let replica = self.list.iter().find(|member| member.is_replica_at(address));
+            self.dismissed.entry(address.clone()).or_insert_with(|| replica?.responded.clone());
+        }
+    }
+
+    /// Returns the addresses in the key `removed` at which another process has responded since.
+    pub(super) fn returned(&self) -> Vec<Name> {
+        let has_returned = |(address, process): &(&Address, &Option<Name>)| {
+            self.iter().any(|member| {
+                member.is_replica_at(address) && member.responded.is_some() && member.responded != **process
+            })
+        };
+        self.dismissed.iter().filter(has_returned).map(|(address, _)| address.name()).collect()
+    }
+
+    /// Returns whether all running voters have just joined.
+    pub(super) fn has_only_new_voters(&self) -> bool {
+        self.voters().all(|voter| !voter.is_alive() || voter.joined_at.is_some())
+    }
+
+    /// Removes the dead voters that these views list neither as members nor as seeds. A lasting name may still return.
+    pub(super) fn remove_unlisted(&mut self, views: &[&Gossip], turnover: &mut Turnover) {
+        let is_listed = |voter: &KnownMember| {
+            let mut seeds = views.iter().flat_map(|view| &view.seeds).flat_map(|seed| &seed.address);
+            seeds.any(|seed| voter.has_address(seed))
+                || views.iter().flat_map(|view| &view.members).any(|entry| voter.is_at(entry))
+        };
+        while let Some(voter) =
+            self.last_died(|member| !member.is_read_only && member.alias().is_none() && !is_listed(member))
+        {
+            self.remove(&voter.address.clone(), turnover);
         }
     }
 

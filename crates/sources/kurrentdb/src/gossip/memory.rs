@@ -10,9 +10,11 @@ use tidegate_detect::internal::ClusterHistory;
 use tidegate_event::{Cursor, Name};
 
 use super::GossipSettings;
+use super::majority::MajorityMemory;
 use super::members::{Members, Standby};
 use super::size::SizeMemory;
 use super::starts::Starts;
+use super::tracker::Move;
 use crate::cursor::Parts;
 
 const JSON_START: &str = " started= ";
@@ -21,6 +23,10 @@ const JSON_START: &str = " started= ";
 #[serde(default)]
 pub(super) struct Memory {
     pub(super) configured: Vec<Name>,
+    /// `None` in the cursor of an earlier release.
+    pub(super) added: Option<Vec<Name>>,
+    pub(super) moved: Option<Move>,
+    pub(super) majority: MajorityMemory,
     pub(super) members: Members,
     pub(super) size: SizeMemory,
     pub(super) history: ClusterHistory,
@@ -32,6 +38,9 @@ pub(super) struct Memory {
 #[derive(Hash, Serialize)]
 pub(super) struct Snapshot<'a> {
     pub(super) configured: Vec<Name>,
+    pub(super) added: &'a [Name],
+    pub(super) moved: Option<&'a Move>,
+    pub(super) majority: &'a MajorityMemory,
     pub(super) members: &'a Members,
     pub(super) size: &'a SizeMemory,
     pub(super) history: &'a ClusterHistory,
@@ -59,6 +68,14 @@ impl Memory {
             return Self::parse_lists(parts.gossip(), settings);
         };
         let mut memory: Self = serde_json::from_str(json).ok()?;
+        if memory.added.is_none() {
+            memory.members.upgrade();
+        }
+        let is_added = |name: &Name| {
+            let is_new = !memory.configured.contains(name) && memory.members.polled_at(name).is_none();
+            is_new || memory.added.iter().flatten().any(|added| added == name)
+        };
+        memory.added = Some(settings.sorted_names().into_iter().filter(is_added).collect());
         if !settings.discover && settings.nodes.len() < memory.configured.len() {
             memory.size.shrink(&memory.members.remove_deleted(settings, &memory.configured));
         }

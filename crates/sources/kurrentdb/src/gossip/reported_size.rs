@@ -1,6 +1,7 @@
 //! Reads the setting `ClusterSize`, once for each process and then about once an hour.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -43,6 +44,10 @@ impl ReportedSizes {
     /// Returns the largest size of the running voters. Their sizes differ during a resize.
     pub(super) fn largest(&self) -> Option<usize> {
         self.0.iter().filter_map(|process| Some((process.is_voter, process.size?))).max().map(|(_, size)| size)
+    }
+
+    pub(super) fn by_process(&self) -> BTreeMap<Name, usize> {
+        self.0.iter().filter_map(|process| Some((process.instance.clone(), process.size?))).collect()
     }
 
     /// Sends the requests that are due. `responders`: the nodes that have responded, each with its own entry.

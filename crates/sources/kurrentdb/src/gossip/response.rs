@@ -62,9 +62,9 @@ pub(crate) struct Epoch {
 }
 
 impl Epoch {
-    /// Returns number and ID, which are unique to a cluster, unless there is no epoch yet.
-    pub(crate) fn identity(&self) -> Option<(i64, &str)> {
-        (self.number >= 0 && !is_zero(&self.id)).then_some((self.number, &*self.id))
+    /// Returns its position in the log, unless there is no epoch yet.
+    pub(crate) fn start(&self) -> Option<u64> {
+        self.position.try_into().ok()
     }
 }
 

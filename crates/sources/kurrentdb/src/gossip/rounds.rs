@@ -1,13 +1,14 @@
 //! Sends the requests of a gossip round, for the agent and for all commands.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use futures::future::join_all;
 use tidegate_event::{Cursor, Name, ViewError, ViewErrorKind};
 
 use super::entries::merge_superseded;
-use super::members::Standby;
 use super::reported_size::ReportedSizes;
 use super::response::{Gossip, GossipMember};
 use super::tracker::{ClusterTracker, Observations, Round};
@@ -71,7 +72,7 @@ impl RoundPoller {
     /// Polls all nodes.
     pub(crate) async fn poll(&mut self, retry: Retry, calls: Calls) -> Round {
         let (at, steady) = (self.client.clock.system_time(), self.client.clock.steady_time());
-        let mut responses = self.poll_known(retry).await;
+        let mut responses = self.poll_known(retry, steady).await;
         if self.tracker.settings.discover {
             self.discover(&mut responses, retry).await;
         }
@@ -82,30 +83,73 @@ impl RoundPoller {
         let reported_size = self.sizes.largest();
         let needs_uptimes = reported_size.is_none() && self.tracker.needs_uptimes(&responses);
         let uptimes = if needs_uptimes { uptimes(&self.client, &responders).await } else { Vec::new() };
-        let unreachable = self.unreachable.clone();
-        self.tracker.track(responses, &Observations { at, steady, reported_size, uptimes, unreachable, calls })
+        let (unreachable, reported_sizes) = (self.unreachable.clone(), self.sizes.by_process());
+        self.tracker
+            .track(responses, &Observations { at, steady, reported_size, reported_sizes, uptimes, unreachable, calls })
     }
 
-    /// Polls the nodes, and the other known addresses if they are needed. Only the failure of a node is a result.
-    async fn poll_known(&mut self, retry: Retry) -> Vec<NodeGossip> {
+    /// Polls the nodes and the configured addresses. Only the failure of a node is a result.
+    async fn poll_known(&mut self, retry: Retry, now: DateTime<Utc>) -> Vec<NodeGossip> {
         let nodes = self.nodes();
-        let members = &self.tracker.members;
-        let mut fallbacks = members.fallbacks(&self.tracker.settings);
+        let ClusterTracker { members, settings, screening, .. } = &self.tracker;
+        let mut fallbacks = members.fallbacks(settings);
         fallbacks.retain(|node| !nodes.contains(node));
-        // The first round checks that the configured address still leads to the saved members.
-        let is_due = |node: &Node| match members.standby(&node.name) {
-            Some(Standby::Shared) => self.polled.is_empty(),
-            _ => retry == Retry::All && members.may_have_returned(node),
-        };
+        let is_due =
+            |node: &Node| (retry == Retry::All && settings.lists(&node.name)) || screening.foreign.contains(&node.name);
         let (due, fallbacks): (Vec<Node>, Vec<Node>) = fallbacks.into_iter().partition(is_due);
+        if retry == Retry::All {
+            self.disconnect_names();
+        }
         self.polled.retain(|polled| nodes.contains(&polled.node));
         let mut responses = self.request(&[&nodes[..], &due].concat(), retry).await;
-        if successes(&responses).next().is_none() {
+        let mut former = Vec::new();
+        if !self.tracker.judge(&responses).has_known_voters {
             responses.extend(self.request(&fallbacks, retry).await);
+            former = self.poll_former_voters(&responses, retry).await;
+            responses.extend(former.iter().cloned());
         }
-        self.tracker.screen(&mut responses);
+        self.tracker.screen(&mut responses, now);
+        let former =
+            responses.extract_if(.., |(name, _)| former.iter().any(|(other, _)| other == name)).collect::<Vec<_>>();
+        let nodes = self.nodes();
         responses.retain(|(name, gossip)| gossip.is_ok() || nodes.iter().any(|node| node.name == *name));
+        self.bridge(&mut responses, &former);
         responses
+    }
+
+    /// Closes the connections to the configured addresses that can move. An open one would stay with the former cluster.
+    fn disconnect_names(&self) {
+        for node in &self.tracker.settings.nodes {
+            if node.address.host().parse::<IpAddr>().is_err() || self.tracker.members.get(&node.address).is_none() {
+                self.client.disconnect(node);
+            }
+        }
+    }
+
+    /// Returns the known voters that still run at their advertised addresses, if only unknown ones have responded.
+    async fn poll_former_voters(&mut self, responses: &[NodeGossip], retry: Retry) -> Vec<NodeGossip> {
+        let verdict = self.tracker.judge(responses);
+        if verdict.has_known_voters || (verdict.own.is_empty() && verdict.foreign.is_empty()) {
+            return Vec::new();
+        }
+        let ClusterTracker { members, settings, .. } = &self.tracker;
+        let mut nodes: Vec<Node> = members.voters().map(|voter| settings.discovered(voter.address.clone())).collect();
+        nodes.retain(|node| responses.iter().all(|(name, _)| *name != node.name));
+        let mut former = self.request(&nodes, retry).await;
+        former.retain(|response| self.tracker.judge(std::slice::from_ref(response)).has_known_voters);
+        former
+    }
+
+    /// Uses the responses of the `former` voters for the names that have moved. Otherwise a move would begin with an outage.
+    fn bridge(&self, responses: &mut [NodeGossip], former: &[NodeGossip]) {
+        for (name, response) in responses.iter_mut().filter(|(name, _)| self.tracker.screening.foreign.contains(name)) {
+            let address = self.tracker.members.polled_at(name).map(|member| member.address.name());
+            if let Some((_, gossip)) =
+                former.iter().find(|(other, _)| address.as_ref().is_none_or(|address| address == other))
+            {
+                response.clone_from(gossip);
+            }
+        }
     }
 
     async fn request(&mut self, nodes: &[Node], retry: Retry) -> Vec<NodeGossip> {
@@ -121,7 +165,7 @@ impl RoundPoller {
         let client = &*self.client;
         let mut requests = Vec::new();
         for polled in self.polled.iter_mut().filter(|polled| nodes.contains(&polled.node)) {
-            polled.trusts_certificate = needs_credentials;
+            polled.trusts_certificate = needs_credentials && self.tracker.settings.discover;
             requests.push(async move {
                 let result = match polled.timeout.as_ref().filter(|_| retry == Retry::None) {
                     Some(error) => Err(error.clone()),

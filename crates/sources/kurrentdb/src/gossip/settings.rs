@@ -27,7 +27,11 @@ impl GossipSettings {
 
     /// Returns the node at an advertised address.
     pub(super) fn discovered(&self, address: Address) -> Node {
-        Node::new(address, self.nodes.first().is_some_and(|first| first.is_plain))
+        Node::new(address, self.is_plain())
+    }
+
+    pub(super) fn is_plain(&self) -> bool {
+        self.nodes.first().is_some_and(|first| first.is_plain)
     }
 
     pub(super) fn sorted_names(&self) -> Vec<Name> {

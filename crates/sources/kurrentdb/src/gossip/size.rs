@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::{ClusterSize, ClusterState, MemberRole, Name, Presence, SizeSource};
+use tidegate_event::{ClusterSize, ClusterState, Name, Presence, SizeSource};
 
 use super::entries::Entries;
 use super::members::{KnownMember, Members, NOTICE_TIME};
@@ -37,6 +37,8 @@ pub(super) struct SizeMemory {
     /// The seeds that are second addresses of members, or outdated.
     harmless: Vec<Address>,
     excess: Option<Excess>,
+    /// The configured size in the last round with a leader; 0 for none.
+    configured: Option<usize>,
 }
 
 /// The proof that the configured size is too small. A resize restarts all nodes, so it holds while one of them runs.
@@ -111,12 +113,31 @@ impl SizeTracker {
     /// Records the server's size. It counts as learned if it becomes unreadable.
     pub(super) fn set_reported(&mut self, reported: Option<usize>) {
         self.reported = reported;
-        if reported.is_some() {
+        // A survivor that runs alone has not replaced its cluster.
+        if reported > Some(1) || (reported.is_some() && self.saved.assumed.is_none()) {
             (self.saved.assumed, self.saved.is_learned) = (reported, true);
         }
     }
 
-    /// Returns the number of voters beyond which dead ones count as removed. Of two sizes, the larger one hides no fault.
+    /// Returns the number of voters beyond which dead ones count as retired.
+    ///
+    /// The nodes outrank the configuration, except directly after an edit: a lower size retires the voters that are dead then.
+    pub(super) fn retired_beyond(&self, size: &ClusterSize) -> Option<usize> {
+        let is_lowered = |now: &usize| self.saved.configured.is_some_and(|before| before == 0 || before > *now);
+        match (self.configured.filter(is_lowered), self.reported) {
+            (Some(lowered), _) => Some(lowered),
+            (_, Some(1)) => self.configured.or(self.saved.assumed),
+            (_, Some(_)) => self.reported.max(size.of_processes),
+            _ => self.limit().map(|limit| limit.max(size.voters)),
+        }
+    }
+
+    /// Records that the members reflect the configured size.
+    pub(super) fn settle(&mut self) {
+        self.saved.configured = Some(self.configured.unwrap_or_default());
+    }
+
+    /// Returns the largest known size.
     pub(super) fn limit(&self) -> Option<usize> {
         self.certain().or(self.saved.assumed)
     }
@@ -272,7 +293,7 @@ impl SizeTracker {
         let running = || state.voters().filter(|node| node.is_alive());
         let runs = |instance: &Name| running().any(|node| node.instance.as_ref() == Some(instance));
         self.saved.excess.take_if(|excess| !excess.instances.iter().any(runs));
-        let voting = running().filter(|node| matches!(node.role, Some(MemberRole::Leader | MemberRole::Follower)));
+        let voting = running().filter(|node| node.is_voting());
         let instances: Vec<Name> = voting.filter_map(|node| node.instance.clone()).collect();
         if let Some(configured) = self.configured.filter(|_| has_lasted && Some(instances.len()) > self.certain()) {
             self.saved.excess = Some(Excess { configured, instances });

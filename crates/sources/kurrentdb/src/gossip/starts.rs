@@ -33,6 +33,11 @@ impl Starts {
         }
     }
 
+    /// Returns the names in the issues.
+    pub(super) fn names(&self) -> impl Iterator<Item = Name> {
+        self.0.iter().map(|series| series.name.clone())
+    }
+
     /// Adds the starts of a round, and sets their numbers in `state`. The result has a node once more when its last start
     /// is older than `window`.
     pub(super) fn count(&mut self, state: &mut ClusterState, now: i64, window: i64) -> Vec<StartCount> {

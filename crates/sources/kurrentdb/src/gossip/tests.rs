@@ -2,7 +2,7 @@
 
 mod assembly;
 mod comparison;
-mod own_cluster;
+mod identity;
 mod response;
 mod situations;
 
@@ -69,7 +69,7 @@ impl Pipeline {
 
     /// Runs a round without the detector. The next round is 15 s later.
     fn track(&mut self, mut responses: Vec<NodeGossip>) -> Round {
-        self.tracker.screen(&mut responses);
+        self.tracker.screen(&mut responses, self.seen.steady);
         let round = self.tracker.track(responses, &self.seen);
         self.seen.at += Duration::from_secs(15);
         self.seen.steady = self.seen.at;

@@ -9,10 +9,12 @@ use tidegate_detect::ConsensusCheck;
 use tidegate_detect::internal::{ClusterHistory, check_round, cluster_state, to_ms};
 use tidegate_event::{ClusterChange, ClusterSize, ClusterState, ClusterViews, Cursor, Name, ViewError};
 
+pub(super) use self::screening::Move;
+use self::screening::Screening;
 use super::comparison::Comparison;
+use super::majority::Majority;
 use super::members::{KnownMember, Members, Turnover};
 use super::memory::{Memory, Snapshot};
-use super::own_cluster::OwnCluster;
 use super::positions::Positions;
 use super::response::{Gossip, GossipMember};
 use super::size::SizeTracker;
@@ -35,13 +37,13 @@ pub(crate) struct ClusterTracker {
     history: ClusterHistory,
     starts: Starts,
     positions: Positions,
-    own_cluster: OwnCluster,
+    majority: Majority,
+    pub(super) screening: Screening,
+    /// The addresses that were added to the configuration, and have not led to the cluster yet.
+    added: Vec<Name>,
+    moved: Option<Move>,
     /// Whether the gossip required credentials in the last round with a response.
     pub(super) needs_credentials: bool,
-    /// Whether a node has responded since the source was opened.
-    has_responses: bool,
-    /// Whether all configured addresses have changed since the cursor was saved.
-    has_new_addresses: bool,
     /// The fingerprint of the last cursor.
     saved: u64,
 }
@@ -52,7 +54,9 @@ pub(crate) struct Observations {
     pub(crate) at: DateTime<Utc>,
     /// The same time by a clock that never steps.
     pub(crate) steady: DateTime<Utc>,
+    /// The largest `ClusterSize`, and that of each process.
     pub(crate) reported_size: Option<usize>,
+    pub(crate) reported_sizes: BTreeMap<Name, usize>,
     /// The uptimes of the voters in seconds, if the tracker [needs them](ClusterTracker::needs_uptimes).
     pub(crate) uptimes: Vec<f64>,
     /// The advertised addresses that have never responded.
@@ -77,17 +81,19 @@ pub(crate) struct Round {
 
 impl ClusterTracker {
     pub(crate) fn new(settings: Arc<GossipSettings>, cursor: Option<&Cursor>) -> Self {
-        let memory = cursor.and_then(|cursor| Memory::restore(cursor, &settings)).unwrap_or_default();
+        let mut memory = cursor.and_then(|cursor| Memory::restore(cursor, &settings)).unwrap_or_default();
+        memory.members.dismiss(&settings.removed);
         Self {
-            has_new_addresses: memory.configured.iter().all(|name| !settings.lists(name)),
             members: memory.members,
             size: SizeTracker::new(memory.size, settings.expected_voters.map(|voters| voters as usize)),
             history: memory.history,
             starts: memory.starts,
             positions: Positions::new(settings.intervals.pace),
-            own_cluster: OwnCluster::default(),
+            majority: Majority::new(memory.majority),
+            screening: Screening::default(),
+            added: memory.added.unwrap_or_default(),
+            moved: memory.moved,
             needs_credentials: memory.needs_credentials,
-            has_responses: false,
             saved: 0,
             settings,
         }
@@ -102,7 +108,17 @@ impl ClusterTracker {
     pub(crate) fn take_cursor(&mut self) -> Option<Cursor> {
         let Self { ref members, ref history, ref starts, needs_credentials, .. } = *self;
         let configured = self.settings.sorted_names();
-        let snapshot = Snapshot { configured, members, size: &self.size.saved, history, starts, needs_credentials };
+        let snapshot = Snapshot {
+            configured,
+            added: &self.added,
+            moved: self.moved.as_ref(),
+            majority: &self.majority.saved,
+            members,
+            size: &self.size.saved,
+            history,
+            starts,
+            needs_credentials,
+        };
         let fingerprint = snapshot.fingerprint();
         let cursor = (fingerprint != self.saved).then(|| snapshot.to_cursor())?;
         self.saved = fingerprint;
@@ -119,7 +135,7 @@ impl ClusterTracker {
     pub(crate) fn track(&mut self, mut responses: Vec<NodeGossip>, seen: &Observations) -> Round {
         let comparison = Comparison::new(successes(&responses));
         let has_responses = successes(&responses).next().is_some();
-        let mut turnover = Turnover::default();
+        let mut turnover = std::mem::take(&mut self.screening.turnover);
         self.size.set_reported(seen.reported_size);
         if has_responses {
             self.update_members(&comparison, &responses, seen, &mut turnover);
@@ -138,6 +154,8 @@ impl ClusterTracker {
         });
         let mut state = cluster_state(&views, size, remembered.collect());
         state.removed = removed;
+        state.setup = self.setup(seen.steady);
+        state.lone_leader = self.majority.lone_leader(&state);
         state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
         let progress = self.add_positions(&comparison, &responses, seen, &mut state);
         let window = to_ms(self.start_window());
@@ -145,8 +163,7 @@ impl ClusterTracker {
         let starts = if has_responses { self.starts.count(&mut state, now, window) } else { Vec::new() };
 
         let check = check_round(&views, &state);
-        let seconds = now as f64 / 1_000.0 * self.settings.intervals.pace;
-        self.size.learn(&state, &self.members, !check.is_bad(), seconds);
+        self.size.learn(&state, &self.members, !check.is_bad(), self.seconds(seen));
         if !check.is_bad() {
             self.members.end_outdated(&self.settings, &mut turnover);
         }
@@ -159,6 +176,11 @@ impl ClusterTracker {
         self.settings.intervals.real(START_WINDOW)
     }
 
+    /// Returns the time of a round as the nodes count it, in seconds.
+    fn seconds(&self, seen: &Observations) -> f64 {
+        seen.steady.timestamp_millis() as f64 / 1_000.0 * self.settings.intervals.pace
+    }
+
     fn update_members(
         &mut self,
         comparison: &Comparison,
@@ -168,16 +190,28 @@ impl ClusterTracker {
     ) {
         let entries = entries::collect(comparison, responses);
         self.members.update(&entries, seen.steady.timestamp(), turnover);
+        let has_only_new_voters = self.members.has_only_new_voters();
         self.members.learn_names(responses, &entries, &self.settings, turnover);
-        self.has_responses = true;
+        let own = responses.iter().filter(|(name, _)| self.screening.own.contains(name)).flat_map(|(_, gossip)| gossip);
+        let own: Vec<&Gossip> = own.collect();
+        if self.members.is_known() || own.iter().any(|view| view.follows_leader()) {
+            self.members.record(&entries, &own);
+        }
         let led: Vec<&Gossip> = successes(responses).filter(|gossip| gossip.follows_leader()).collect();
         self.size.observe(&led, &entries, &self.members, &seen.uptimes);
+        let limit = self.size.limit().max(self.size.saved.learned_voters()).unwrap_or_default();
+        self.majority.observe_sizes(&entries, &seen.reported_sizes, limit);
+        self.majority.observe_leader(responses, &entries, &seen.reported_sizes, self.seconds(seen));
         self.members.remove_replicas(&self.settings, turnover);
-        let Some(limit) = self.size.limit().map(|limit| limit.max(self.size(responses).voters)) else { return };
+        let Some(limit) = self.size.retired_beyond(&self.size(responses)) else { return };
         self.members.remove_found_dead(limit, turnover);
         // Without a leader, the views are too incomplete to remove a known member.
         if !led.is_empty() {
             self.members.remove_excess_voters(limit, seen.steady.timestamp(), &self.settings, turnover);
+            if has_only_new_voters {
+                self.members.remove_unlisted(&led, turnover);
+            }
+            self.size.settle();
             self.members.settle(seen.steady.timestamp());
         }
     }
@@ -188,7 +222,9 @@ impl ClusterTracker {
             None => gossip.is_err() && self.members.standby(name).is_none(),
         };
         let listed = responses.iter().filter(|(name, _)| self.settings.lists(name)).filter(is_voter).count();
-        self.size.size(&self.members, listed)
+        let mut size = self.size.size(&self.members, listed);
+        self.majority.complete(&mut size);
+        size
     }
 
     /// Deletes the entries that are no members. Returns their names, and those of the replicas that were never polled.

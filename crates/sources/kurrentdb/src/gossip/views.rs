@@ -42,6 +42,14 @@ pub(super) fn expected_voters(size: &ClusterSize, learned: Option<usize>, nodes:
         SizeSource::Estimated => None,
         // The cluster may be growing, and different views are a fault of their own.
         SizeSource::Learned if counts.len() > 1 && counts.first().copied() >= learned => None,
-        _ => size.voters.try_into().ok(),
+        // A configured size that the nodes contradict gets a warning instead.
+        SizeSource::Configured if counts.first() > Some(&size.voters) && !has_clone(nodes) => None,
+        _ => size.fewest().try_into().ok(),
     }
+}
+
+/// Returns whether a node is in the state in which a leader keeps the voters beyond its size.
+fn has_clone(nodes: &[NodeView]) -> bool {
+    let mut members = nodes.iter().flat_map(|node| &node.view).flat_map(|view| &view.members);
+    members.any(|member| member.alive && &*member.state == "Clone")
 }

@@ -1,13 +1,11 @@
 //! Decides from a few successive states whether a node may stop.
 
-use std::net::IpAddr;
-
 use tidegate_detect::internal::SetupWarning;
 use tidegate_event::figure::bytes;
+use tidegate_event::internal::{host, is_name_of, short_host};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence, Resource};
 
 use super::StopCheck;
-use crate::address::Address;
 
 const ELECTION: &str = "An election is running, or has just ended.";
 
@@ -15,6 +13,9 @@ const ELECTION: &str = "An election is running, or has just ended.";
 pub(super) fn judge(name: &str, first: &ClusterState, later: &[ClusterState]) -> StopCheck {
     let no = |reason, is_final| StopCheck { reasons: vec![reason], is_final, ..StopCheck::default() };
     let last = later.last().unwrap_or(first);
+    if let Some(address) = std::iter::once(first).chain(later).flat_map(|state| &state.setup.foreign).next() {
+        return no(format!("The configured address {address} leads to another cluster."), false);
+    }
     let (leader, leader_now) = match steady_leader(first, later) {
         Ok(leader) => leader,
         Err(reason) => return no(reason, false),
@@ -45,6 +46,12 @@ pub(super) fn judge(name: &str, first: &ClusterState, later: &[ClusterState]) ->
     }
     if others.len() < needed {
         reasons.push(format!("Only {} of {size} voting nodes would be left.", others.len()));
+        if last.size.of_processes > Some(last.size.voters) && last.size.reported.is_none() {
+            reasons.push(format!(
+                "The nodes have run as a cluster of {size}, and keep their ClusterSize until they restart. If they already \
+                 have a lower one, use a user in $ops, which can read it."
+            ));
+        }
     }
     let mut notes = notes(&target, leader, leader_now);
     if let Some(warning) = SetupWarning::Size.details(&Resource::new(), last) {
@@ -101,14 +108,12 @@ fn require_response(node: &NodeState) -> Result<(), String> {
     })
 }
 
-/// Returns the node with this address, host or first part of its host. Its other and former addresses count too.
+/// Returns the node with this address, pod, host or first part of its host. Its other and former addresses count too.
 pub(super) fn find(name: &str, state: &ClusterState) -> Result<NodeState, String> {
     let wanted = name.rsplit("://").next().unwrap_or(name).trim_end_matches('/').to_ascii_lowercase();
     let is_named = |name: &Name| {
-        let Ok(address) = name.parse::<Address>() else { return false };
-        let host = address.host();
-        let short = host.split('.').next().filter(|_| host.parse::<IpAddr>().is_err()).unwrap_or(host);
-        [&**name, host, short, &format!("{short}:{}", address.port())].contains(&&*wanted)
+        let port = &name[host(name).len()..];
+        is_name_of(wanted.strip_suffix(port).filter(|short| *short == short_host(name)).unwrap_or(&wanted), name)
     };
     // Another node may have had the same address earlier.
     let mut found: Vec<&NodeState> = state.nodes.iter().filter(|node| is_named(&node.name)).collect();
@@ -152,6 +157,9 @@ fn check_rounds<'a>(
             return Err(format!("Node {name} cannot reach node {}.", other.name));
         }
         (before, last) = (last, now);
+    }
+    if last.keeps_restarting() {
+        return Err(format!("Node {name} has started {} times in the last 15 minutes.", last.recent_starts));
     }
     // One interval without a flush is enough here, unlike for an alert. An entry that is only repeated shows nothing new.
     let is_new = (last.reported_at, last.written) != (before.reported_at, before.written);

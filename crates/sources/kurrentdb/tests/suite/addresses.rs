@@ -78,7 +78,8 @@ async fn nodes_behind_a_service_are_measured_once_under_their_own_names() {
             [service.server.address().to_string()].into(),
             "issues of earlier versions close"
         );
-        assert_eq!(service.server.received().len(), 1);
+        let paths: Vec<_> = service.server.received().iter().map(|one| one.request.uri().to_string()).collect();
+        assert_eq!(paths, ["/gossip"; 6], "once in each round");
     }
 }
 

@@ -14,6 +14,8 @@ use tidegate_testkit::server::{Server, text};
 
 use super::{Intakes, Pages, seconds};
 
+mod changes;
+
 /// Servers whose gossip a test sets, and a source that discovers them from the first one.
 struct Scene {
     servers: Vec<Server>,

@@ -118,7 +118,7 @@ impl Log {
 /// The `source` of a container log is the machine, and its `writer` is the pod.
 pub(super) fn is_relevant(issue: &IssueKey, source: &Resource, writer: &Resource) -> bool {
     issue.resource().cluster == source.cluster
-        && (nodes(issue).is_empty() || concerns(issue, source) || concerns(issue, writer))
+        && (nodes(issue).is_empty() || issue.resource().node == source.node || concerns(issue, writer))
 }
 
 /// Returns the parts of a line that the page shows.

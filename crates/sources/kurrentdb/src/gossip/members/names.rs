@@ -1,7 +1,7 @@
 //! Links the polled addresses to the members.
 //!
 //! A configured address need not be a node: a DNS name or a Kubernetes Service leads to any of them. Such an address
-//! names no member, and is polled only while it is needed, so that no node is measured twice.
+//! names no member, and gets only gossip requests, so that no node is measured twice.
 
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Name, ViewError, ViewErrorKind};
@@ -49,11 +49,8 @@ impl Members {
         settings.nodes.iter().filter(|node| self.standby.contains_key(&node.name)).cloned().chain(unconfirmed).collect()
     }
 
-    /// Returns whether a removed address may lead to a member that is not polled.
-    pub(in crate::gossip) fn may_have_returned(&self, node: &Node) -> bool {
-        self.standby(&node.name) == Some(Standby::Removed)
-            && self.has_unpolled()
-            && !self.removed.contains(&node.address)
+    pub(in crate::gossip) fn standby_names(&self) -> impl Iterator<Item = Name> {
+        self.standby.keys().cloned()
     }
 
     pub(in crate::gossip) fn standby(&self, name: &Name) -> Option<Standby> {
@@ -94,13 +91,6 @@ impl Members {
             self.take(address);
         }
         deleted
-    }
-
-    /// Forgets all members, because the configured addresses may lead to another cluster.
-    pub(in crate::gossip) fn forget(&mut self, settings: &GossipSettings) {
-        let discovered = self.list.drain(..).filter_map(|member| member.polled_as).filter(|name| !settings.lists(name));
-        self.standby.retain(|_, reason| *reason != Standby::Removed);
-        self.standby.extend(discovered.map(|name| (name, Standby::Outdated)));
     }
 
     /// Closes the issues of the addresses that are no longer polled. Call it only for a healthy cluster.

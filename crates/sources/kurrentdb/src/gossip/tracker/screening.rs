@@ -1,61 +1,145 @@
-//! Rejects the responses of other clusters, before the tracker or the discovery uses them.
+//! Rejects the responses of other clusters, or follows the cluster that the configured addresses lead to.
 
-use tidegate_event::{Name, ViewError, ViewErrorKind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::NO_LONGER_MONITORED;
+use tidegate_event::{ClusterChange, ClusterSetup, Name, ViewError, ViewErrorKind};
 
 use super::ClusterTracker;
-use crate::gossip::comparison::short;
-use crate::gossip::entries::merge_superseded;
-use crate::gossip::members::Standby;
-use crate::gossip::own_cluster::Identity;
-use crate::gossip::response::{Gossip, GossipMember};
-use crate::gossip::size::SizeMemory;
+use crate::gossip::comparison::Comparison;
+use crate::gossip::entries::{self, merge_superseded};
+use crate::gossip::identity::{Group, Identity, Verdict};
+use crate::gossip::members::{KnownMember, Members, Standby, Turnover};
+use crate::gossip::response::Gossip;
 use crate::gossip::{NodeGossip, successes};
 
+/// The regular intervals for which the configured addresses must lead to another cluster. Rounds are not exactly on time.
+const LASTING: f64 = 1.9;
+/// How long the warning about a move stays open.
+const MOVE_WARNING: Duration = Duration::from_mins(15);
+
+/// The results of the latest screenings.
+#[derive(Debug, Default)]
+pub(in crate::gossip) struct Screening {
+    /// The configured addresses that lead to another cluster, and the shared ones that fail.
+    pub(in crate::gossip) foreign: Vec<Name>,
+    silent: Vec<Name>,
+    /// The addresses of this round that certainly lead to the cluster.
+    pub(super) own: Vec<Name>,
+    /// Since when the configured addresses choose another cluster.
+    elsewhere_since: Option<DateTime<Utc>>,
+    /// The effects of a move in this round.
+    pub(super) turnover: Turnover,
+}
+
+/// A move of the configured addresses to another cluster.
+#[derive(Debug, Hash, Serialize, Deserialize)]
+pub(in crate::gossip) struct Move {
+    /// In seconds since 1970.
+    at: i64,
+    former_voters: Vec<Name>,
+}
+
 impl ClusterTracker {
+    /// Returns the verdict on the responses that a round has so far.
+    pub(in crate::gossip) fn judge(&self, responses: &[NodeGossip]) -> Verdict {
+        let settings = &*self.settings;
+        if self.members.is_known() {
+            return Identity { settings, members: &self.members, added: &self.added }.judge(responses);
+        }
+        let verdict = Identity { settings, members: &likeliest_members(responses), added: &[] }.judge(responses);
+        Verdict { successor: Vec::new(), ..verdict }
+    }
+
     /// Leaves one entry for each member, and replaces the responses of other clusters by an error.
-    pub(crate) fn screen(&mut self, responses: &mut Vec<NodeGossip>) {
+    pub(crate) fn screen(&mut self, responses: &mut Vec<NodeGossip>, now: DateTime<Utc>) {
         for gossip in responses.iter_mut().flat_map(|(_, gossip)| gossip) {
             merge_superseded(gossip, &self.members);
         }
-        if !self.has_responses && self.members.iter().next().is_some() {
-            self.check_memory(responses);
+        let mut verdict = self.judge(responses);
+        if self.follow(&verdict.successor, now) {
+            responses.retain(|(name, _)| self.settings.lists(name));
+            verdict = self.judge(responses);
         }
-        let identities: Vec<Identity> = successes(responses).map(Identity::new).collect();
-        let foreign = self.own_cluster.foreign_responses(&identities, identities.len() == responses.len());
-        let successes = responses.iter_mut().map(|(_, gossip)| gossip).filter(|gossip| gossip.is_ok());
-        successes.enumerate().filter(|(index, _)| foreign.contains(index)).for_each(|(_, response)| reject(response));
-    }
-
-    /// Handles the addresses that were reassigned while the source was closed. The configured ones decide the cluster.
-    fn check_memory(&mut self, responses: &mut Vec<NodeGossip>) {
-        let is_configured =
-            |name: &Name| self.settings.lists(name) && self.members.standby(name) != Some(Standby::Removed);
-        let configured = responses.iter().filter(|(name, _)| is_configured(name)).flat_map(|(_, gossip)| gossip);
-        let processes: Vec<Name> = configured.flat_map(|one| &one.members).map(|one| one.instance.clone()).collect();
-        let is_confirmed = |gossip: &Gossip| gossip.members.iter().any(|member| processes.contains(&member.instance));
-        let mut may_be_other = self.has_new_addresses;
-        for (_, response) in responses.iter_mut().filter(|(name, _)| !is_configured(name)) {
-            match response {
-                Ok(gossip) if is_confirmed(gossip) => {}
-                Ok(gossip) if self.is_unfamiliar(gossip) => reject(response),
-                Ok(_) => may_be_other = true,
-                Err(_) => {}
+        self.added.retain(|name| !verdict.own.contains(name));
+        for (name, response) in responses {
+            // An address that is no node must not add a stranger to the members.
+            let is_stranger =
+                verdict.has_known_voters && self.members.standby(name).is_some() && !verdict.own.contains(name);
+            let is_foreign = response.is_ok() && (is_stranger || verdict.foreign.contains(name));
+            let is_silent = response.is_err() && self.members.standby(name) == Some(Standby::Shared);
+            set(&mut self.screening.foreign, name, is_foreign && self.settings.lists(name));
+            set(&mut self.screening.silent, name, is_silent);
+            if is_foreign {
+                reject(response);
             }
         }
-        let mut configured = responses.iter().filter(|(name, _)| is_configured(name)).flat_map(|(_, gossip)| gossip);
-        if may_be_other && !processes.is_empty() && configured.all(|gossip| self.is_unfamiliar(gossip)) {
-            responses.retain(|(name, _)| is_configured(name));
-            self.members.forget(&self.settings);
-            self.size.saved = SizeMemory::default();
-        }
+        self.screening.own = verdict.own;
     }
 
-    /// Returns whether a response has a leader, but shares no process and at most one address with the saved members.
-    fn is_unfamiliar(&self, gossip: &Gossip) -> bool {
-        gossip.members.iter().any(GossipMember::is_live_leader)
-            && gossip.members.iter().filter(|member| self.members.has_address(&member.client)).count() <= 1
-            && !gossip.members.iter().any(|member| self.history.has_process(short(&member.instance)))
+    /// Forgets the cluster if the addresses that lead to its `successor` are new, or have done so for long enough.
+    fn follow(&mut self, successor: &[Name], now: DateTime<Utc>) -> bool {
+        if successor.is_empty() {
+            self.screening.elsewhere_since = None;
+            return false;
+        }
+        let since = *self.screening.elsewhere_since.get_or_insert(now);
+        let interval = self.settings.intervals.real(self.settings.intervals.regular);
+        let is_edit = successor.iter().any(|name| self.added.contains(name));
+        if !is_edit && (now - since).as_seconds_f64() < LASTING * interval.as_secs_f64() {
+            return false;
+        }
+        let former = std::mem::replace(self, Self::new(Arc::clone(&self.settings), None));
+        self.size.configured = former.size.configured;
+        let former_voters = former.members.voters().map(|voter| voter.address.name()).collect();
+        self.moved = (!is_edit).then_some(Move { at: now.timestamp(), former_voters });
+        let names = former
+            .members
+            .iter()
+            .map(KnownMember::name)
+            .chain(former.members.standby_names())
+            .chain(former.starts.names());
+        let turnover = &mut self.screening.turnover;
+        turnover.ended.extend(names.map(|name| (name, NO_LONGER_MONITORED.to_owned())));
+        turnover.changes.push(ClusterChange::Moved);
+        true
     }
+
+    /// Returns the differences between the configuration and the cluster.
+    pub(super) fn setup(&mut self, now: DateTime<Utc>) -> ClusterSetup {
+        let shown_for = self.settings.intervals.real(MOVE_WARNING).as_secs();
+        self.moved.take_if(|moved| now.timestamp().abs_diff(moved.at) > shown_for);
+        let mut setup = ClusterSetup::default();
+        setup.configured = self.settings.sorted_names();
+        setup.is_plain = self.settings.is_plain();
+        setup.foreign.clone_from(&self.screening.foreign);
+        setup.silent.clone_from(&self.screening.silent);
+        let is_outdated = |name: &&Name| self.members.standby(name) == Some(Standby::Removed);
+        setup.outdated = setup.configured.iter().filter(is_outdated).cloned().collect();
+        setup.returned = self.members.returned();
+        setup.former_cluster = self.moved.iter().flat_map(|moved| moved.former_voters.clone()).collect();
+        setup
+    }
+}
+
+/// Returns the members of the cluster that a source without any memory monitors.
+fn likeliest_members(responses: &[NodeGossip]) -> Members {
+    let group = Group::likeliest(responses).into_iter().flat_map(|group| group.0);
+    let responses: Vec<NodeGossip> = group.map(|(name, gossip)| (name.clone(), Ok(gossip.clone()))).collect();
+    let comparison = Comparison::new(successes(&responses));
+    let entries = entries::collect(&comparison, &responses);
+    let mut members = Members::default();
+    members.update(&entries, 0, &mut Turnover::default());
+    members.record(&entries, &successes(&responses).collect::<Vec<_>>());
+    members
+}
+
+fn set(names: &mut Vec<Name>, name: &Name, is_included: bool) {
+    names.retain(|other| other != name);
+    names.extend(is_included.then(|| name.clone()));
 }
 
 /// Replaces a response by an error that describes its cluster.

@@ -1,0 +1,110 @@
+//! Decides which names mean the same node.
+//!
+//! A polled node is named by its address, `HOST:PORT`. A container log names it by its pod, `NAMESPACE/POD`, and another log
+//! often by its host. The machine of a pod is only its current location, and no name of the node.
+
+use std::net::IpAddr;
+
+/// A Kubernetes pod.
+#[derive(Debug, Clone, Copy)]
+pub struct Pod<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// Its namespace, if that is known.
+    pub namespace: Option<&'a str>,
+}
+
+impl<'a> Pod<'a> {
+    /// Returns the pod of a node, if its name shows one.
+    pub fn of(node: &'a str) -> Option<Self> {
+        Self::from_log(node).or_else(|| Self::from_address(node))
+    }
+
+    fn from_log(node: &'a str) -> Option<Self> {
+        let (namespace, name) = node.split_once('/').filter(|_| !node.contains(':'))?;
+        Some(Self { name, namespace: Some(namespace) })
+    }
+
+    /// Parses the address of a pod in a `StatefulSet`, whose host is `POD.SERVICE.NAMESPACE.svc` or a start of that.
+    fn from_address(address: &'a str) -> Option<Self> {
+        let labels: Vec<&str> = host(address).split('.').collect();
+        match labels[..] {
+            [name, _, namespace, "svc", ..] if has_ordinal(name) => Some(Self { name, namespace: Some(namespace) }),
+            [name] | [name, _] if has_ordinal(name) => Some(Self { name, namespace: None }),
+            _ => None,
+        }
+    }
+}
+
+/// Unlike that of a Service, the name of a pod in a `StatefulSet` ends with its number.
+fn has_ordinal(name: &str) -> bool {
+    name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<u32>().is_ok())
+}
+
+/// Returns the host of `host:port`.
+pub fn host(node: &str) -> &str {
+    match node.rsplit_once(':') {
+        Some((host, port)) if port.parse::<u16>().is_ok() => host,
+        _ => node,
+    }
+}
+
+/// Returns the first label of the host in an address, or the whole IP address.
+pub fn short_host(address: &str) -> &str {
+    let host = host(address).trim_matches(['[', ']']);
+    host.split('.').next().filter(|_| host.parse::<IpAddr>().is_err()).unwrap_or(host)
+}
+
+/// Returns whether two names in a cluster certainly mean one node: they are equal, or an address and its pod.
+pub fn is_same_node(one: &str, other: &str) -> bool {
+    one == other || is_pod_at(one, other) || is_pod_at(other, one)
+}
+
+/// Returns whether `name` can mean the node at `address`. A host can have several nodes.
+pub fn is_name_of(name: &str, address: &str) -> bool {
+    is_same_node(name, address)
+        || [host(address), short_host(address)].iter().any(|host| host.eq_ignore_ascii_case(name))
+}
+
+fn is_pod_at(node: &str, address: &str) -> bool {
+    Pod::from_log(node).is_some_and(|pod| {
+        let namespace = Pod::from_address(address).and_then(|other| other.namespace);
+        // Kurrent's operator can add a suffix to the name. With a further number, the name is that of another pod.
+        let suffix = short_host(address).strip_prefix(pod.name);
+        suffix.is_some_and(|suffix| suffix.is_empty() || (suffix.starts_with('-') && !has_ordinal(suffix)))
+            && (namespace.is_none() || namespace == pod.namespace)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{ClusterState, NodeState};
+
+    #[test]
+    fn a_name_resolves_to_one_node_and_never_to_a_neighbour() {
+        let addresses = [
+            "db-1.db.prod.svc:2113",
+            "db-10.db.prod.svc:2113",
+            "db-2-0.db:2113",
+            "db-3-ext.example.net:443",
+            "vm:1",
+            "vm:2",
+            "10.0.0.1:1",
+        ];
+        let state =
+            ClusterState { nodes: addresses.map(|name| NodeState::new(name.into())).into(), ..ClusterState::default() };
+        for (name, node) in [
+            ("prod/db-1", Some(0)),
+            ("DB-1", Some(0)),
+            ("prod/db-10", Some(1)),
+            ("prod/db-3", Some(3)),
+            ("10.0.0.1", Some(6)),
+            ("staging/db-1", None),
+            ("prod/db-2", None),
+            ("vm", None),
+            ("10", None),
+        ] {
+            assert_eq!(state.resolve(name).map(|node| &*node.name), node.map(|index| addresses[index]), "{name}");
+        }
+    }
+}
