@@ -212,7 +212,7 @@ pub(crate) enum Command {
     ///
     /// For example: {program} close pod-restarts --all
     ///
-    /// Closes an issue only if it is stale or reports an absent series. If the problem is measured again, a new issue
+    /// Closes an issue only if it is stale, or reports an absent series or lost events. If the problem is measured again, a new issue
     /// opens. Requires a running agent.
     ///
     /// To close an integration's alerts, stop {program} first. Then pass the integration name, without --all or --by.

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tidegate_detect::internal::{Standard, Unit, thresholds};
 use tidegate_detect::{
-    ClusterConsensus, ClusterConsensusBuilder, DiskFullSoon, LogTruncation, NodeFatal, ReplicationLag, Rule,
-    ScavengeFailed, StorageErrors, Threshold, ThresholdBuilder,
+    ClusterConsensus, ClusterConsensusBuilder, DiskFullSoon, EventsLost, LogTruncation, NodeFatal, ReplicationLag,
+    Rule, ScavengeFailed, StorageErrors, Threshold, ThresholdBuilder,
 };
 use tidegate_event::Severity;
 use tidegate_event::figure::number;
@@ -37,6 +37,7 @@ macro_rules! finish {
 
 mod describe;
 mod disk_full;
+mod events_lost;
 mod kurrentdb;
 mod log;
 mod replication;
@@ -120,6 +121,7 @@ pub(crate) fn register(registry: Registry) -> Registry {
         .with_default_detector(ClusterConsensus::KIND, |section| consensus(section, ClusterConsensus::builder()))
         .with_default_detector(DiskFullSoon::KIND, disk_full::disk_full_soon)
         .with_default_detector(ReplicationLag::KIND, replication::replication_lag)
+        .with_default_detector(EventsLost::KIND, events_lost::events_lost)
         .with_default_detector(LogTruncation::KIND, log::log_truncation)
         .with_default_detector(StorageErrors::KIND, log::storage_errors)
         .with_default_detector("archive-failing", log::archive_failing)

@@ -24,6 +24,7 @@ pub use links::LINK_PAUSE;
 pub use setup::SetupWarning;
 use streak::Streak;
 use timing::Timing;
+pub(crate) use words::list;
 
 mod alert;
 mod availability;

@@ -25,6 +25,11 @@ pub use crate::uncovered::Uncovered;
 pub use crate::variation::{Variation, issue_resources};
 use crate::{Condition, ConsensusCheck, Finding};
 
+/// The advice for nodes whose start would erase events.
+pub mod safeguard {
+    pub use crate::safeguard::{for_members, for_nodes, has_changed};
+}
+
 /// The cause with which the issues of a cluster close when the source follows another one.
 pub const NO_LONGER_MONITORED: &str = "No longer monitored: the configured addresses now lead to another cluster.";
 

@@ -71,6 +71,8 @@ pub struct Ledger {
     notes: Notes,
     platforms: Platforms,
     clusters: clusters::Clusters,
+    /// The detectors' remedies of the issues that have safer advice instead.
+    replaced_remedies: BTreeMap<IssueKey, Name>,
     labels: ResourceLabels,
     /// The sum of the steps of the machine's clock; `None` before the first.
     clock_offset: Option<TimeDelta>,
@@ -82,10 +84,14 @@ impl Ledger {
     /// The annotation of an own issue that reports an absent series. Any value counts.
     pub const ABSENT: &str = "tidegate_absent";
 
-    /// Returns whether a person can close an issue: it is stale or reports an absent series, so it may never close by itself.
+    /// Returns whether a person can close an issue: it is stale, or reports an absent series or lost events.
     pub fn can_close(issue: &IssueEvent) -> bool {
         let is_unmeasured = issue.stale || issue.key.annotations().value(Self::ABSENT).is_some();
-        is_unmeasured && issue.key.origin() == Origin::Own && !issue.is_closed() && !issue.is_recovered()
+        let is_permanent = Kind::of(&issue.key).is_some_and(|kind| kind.is_permanent);
+        (is_unmeasured || is_permanent)
+            && issue.key.origin() == Origin::Own
+            && !issue.is_closed()
+            && !issue.is_recovered()
     }
 
     /// Creates an empty ledger. `random` generates the ids of the episodes.
@@ -102,6 +108,7 @@ impl Ledger {
             notes: Notes::default(),
             platforms: Platforms::default(),
             clusters: BTreeMap::new(),
+            replaced_remedies: BTreeMap::new(),
             labels: ResourceLabels::default(),
             clock_offset: None,
         }
@@ -252,9 +259,7 @@ impl Ledger {
         let mut key = self.labels.apply(key);
         if let Condition::Met(details) = &mut condition {
             key = self.with_polled_node(key, details);
-            if let Some(remedy) = self.platforms.adapt(&key, &details.remedy) {
-                details.remedy = remedy;
-            }
+            details.remedy = self.remedy(&key, details.remedy.clone());
         }
         if is_open {
             self.waiting.insert(key.clone());
@@ -476,6 +481,7 @@ impl Ledger {
                 event = event.with_acknowledgement(Some(given));
             }
             self.waiting.remove(&event.key);
+            self.replaced_remedies.remove(&event.key);
             self.closed.insert(event.episode);
             return event;
         }

@@ -50,7 +50,7 @@
 //!   usage](Threshold::memory_usage), with separate limits for opening and closing. [`Ratios`] exports these three values
 //!   as metrics.
 //! - [`ClusterConsensus`], [`ReplicationLag`], [`DiskFullSoon`], [`Stalled`], [`UnstableLeadership`], [`ClientLeak`],
-//!   [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
+//!   [`EventsLost`], [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
 //!
 //! Two more read the logs of KurrentDB: [`ScavengeFailed`] and [`NodeFatal`].
 //!
@@ -73,6 +73,7 @@ mod detector;
 mod disk_full;
 mod error;
 mod essentials;
+mod events_lost;
 mod figure;
 mod inputs;
 #[doc(hidden)]
@@ -92,6 +93,7 @@ mod ratio;
 mod remedy;
 mod replication;
 mod resources;
+mod safeguard;
 mod scope;
 mod sequence;
 mod stalled;
@@ -113,6 +115,7 @@ pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};
+pub use events_lost::EventsLost;
 pub use inputs::Inputs;
 pub use lagging::{ConsumerLagging, ConsumerLaggingBuilder, Lag, LagReading};
 pub use leadership::{UnstableLeadership, UnstableLeadershipBuilder};

@@ -11,8 +11,8 @@ use crate::log::StateSize;
 use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{
-    ClientLeak, ClusterConsensus, ConsumerLagging, DetectError, Detector, DiskFullSoon, Figures, LogTruncation,
-    Measure, PluginFailure, ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder,
+    ClientLeak, ClusterConsensus, ConsumerLagging, DetectError, Detector, DiskFullSoon, EventsLost, Figures,
+    LogTruncation, Measure, PluginFailure, ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder,
     UnstableLeadership, Wording,
 };
 
@@ -52,6 +52,7 @@ pub fn standard() -> Vec<Box<dyn Detector>> {
         boxed(Threshold::projection_state_size().build().map(StateSize::new)),
         boxed(ClusterConsensus::availability().build()),
         boxed(ClusterConsensus::builder().build()),
+        boxed(Ok(EventsLost::new())),
         boxed(ReplicationLag::builder().build()),
         boxed(DiskFullSoon::builder().build()),
         boxed(Stalled::projection().build()),

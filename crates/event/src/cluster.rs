@@ -1,12 +1,15 @@
 //! The state of a cluster after a gossip round.
 
+mod loss;
 mod node;
 mod setup;
 mod size;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use self::loss::EventLoss;
 pub use self::node::{NodeState, Presence};
 pub use self::setup::ClusterSetup;
 pub use self::size::{ClusterSize, SizeSource};
@@ -40,6 +43,8 @@ pub struct ClusterState {
     pub setup: ClusterSetup,
     /// The member that has accepted writes without the other voting nodes. It stays set until a leader has followers again.
     pub lone_leader: Option<Name>,
+    /// The latest losses of committed events, oldest first. The last one may still await its [confirmation](ClusterChange::EventsLost).
+    pub losses: Vec<EventLoss>,
 }
 
 /// The progress of the writes in a cluster.
@@ -84,6 +89,8 @@ pub enum ClusterChange {
     Left(Name),
     /// The configured addresses lead to another cluster, which this state describes.
     Moved,
+    /// A second round has confirmed the last of the [losses](ClusterState::losses).
+    EventsLost,
     /// Another node leads.
     NewLeader {
         /// The new leader.
@@ -139,6 +146,11 @@ impl ClusterState {
         self.nodes.iter().enumerate().filter(is_first).map(|(_, node)| node).filter(|node| !node.is_read_only)
     }
 
+    /// Returns the nodes that may have the last copy of lost events, including those that are no longer members.
+    pub fn last_copies(&self) -> BTreeSet<&Name> {
+        self.losses.iter().flat_map(|loss| &loss.copies).collect()
+    }
+
     /// Returns how many bytes a node is behind the leader; `None` unless both have responded.
     pub fn lag(&self, node: &NodeState) -> Option<u64> {
         Some(self.leader()?.own_position()?.saturating_sub(node.own_position()?))
@@ -162,13 +174,14 @@ impl ClusterState {
             names.extend([&mut node.name, &mut node.member].into_iter().chain(&mut node.unreached_peers));
         }
         names.extend(self.setup.names_mut().chain(&mut self.lone_leader));
+        names.extend(self.losses.iter_mut().flat_map(|loss| loss.copies.iter_mut().chain([&mut loss.leader])));
         names.extend(self.broken_links.iter_mut().flat_map(|(from, to)| [from, to]));
         if let Commits::Waiting { nodes, .. } = &mut self.commits {
             names.extend(nodes);
         }
         for change in &mut self.changes {
             match change {
-                ClusterChange::Moved => {}
+                ClusterChange::Moved | ClusterChange::EventsLost => {}
                 ClusterChange::Restarted(node) | ClusterChange::Left(node) | ClusterChange::NewVersion { node, .. } => {
                     names.push(node);
                 }

@@ -71,6 +71,7 @@ const KINDS: &[Kind] = &[
         .about(Part::Volume)
         .needs(&[Need::Machine(Machine::Volumes)])
         .part_of(DISK),
+    Kind::new("events-lost", "Lost events before").needs(&[Need::Gossip]).unrelated_to_maintenance().permanent(),
     Kind::reserved("gc-pause", "Long garbage collection pauses on")
         .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
@@ -183,6 +184,8 @@ pub struct Kind {
     pub has_spikes: bool,
     /// Whether its detector is off until a source for its needs is configured.
     pub is_only_with_source: bool,
+    /// Whether its problem never ends, so that a person must close the issue.
+    pub is_permanent: bool,
     /// Whether a rule or check with its name is an error. Otherwise that replaces the detector.
     pub is_reserved: bool,
 }
@@ -203,6 +206,7 @@ impl Kind {
             is_caused_by_restart: false,
             has_spikes: false,
             is_only_with_source: false,
+            is_permanent: false,
             is_reserved: false,
         }
     }
@@ -242,6 +246,10 @@ impl Kind {
 
     const fn caused_by_restart(self) -> Self {
         Self { is_caused_by_restart: true, ..self }
+    }
+
+    const fn permanent(self) -> Self {
+        Self { is_permanent: true, ..self }
     }
 
     const fn with_spikes(self) -> Self {

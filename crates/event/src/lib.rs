@@ -80,7 +80,9 @@ pub mod text;
 pub mod time;
 
 pub use acknowledgement::Acknowledgement;
-pub use cluster::{ClusterChange, ClusterSetup, ClusterSize, ClusterState, Commits, NodeState, Presence, SizeSource};
+pub use cluster::{
+    ClusterChange, ClusterSetup, ClusterSize, ClusterState, Commits, EventLoss, NodeState, Presence, SizeSource,
+};
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
 #[doc(hidden)]

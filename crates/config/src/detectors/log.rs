@@ -8,9 +8,9 @@ use super::describe::duration;
 use crate::{DurationConfig, Refused, Section};
 
 #[derive(Deserialize)]
-struct AlertKeys {
-    severity: Option<Severity>,
-    remedy: Option<String>,
+pub(super) struct AlertKeys {
+    pub(super) severity: Option<Severity>,
+    pub(super) remedy: Option<String>,
 }
 
 #[derive(Deserialize)]

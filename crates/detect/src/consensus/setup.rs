@@ -5,9 +5,9 @@ use tidegate_event::{ClusterState, Name, Presence, Resource, Severity};
 use super::ClusterConsensus;
 use super::edits::Edits;
 use super::words::list;
-use crate::IssueDetails;
 use crate::figure::capitalized;
 use crate::sequence::Span;
+use crate::{IssueDetails, safeguard};
 
 /// A problem with the monitoring of a cluster. Alerts, reports and commands use the same texts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,7 +104,11 @@ fn differences(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails>
             if is_broken { " If the address is right, correct its DNS entry or load balancer instead." } else { "" };
         (format!("The configured addresses of {cluster} differ from its nodes"), alternative)
     };
-    let remedy = format!("{}, and reload.{alternative}", capitalized(&steps.join(", ")));
+    let steps = steps.join(", ");
+    let remedy = match safeguard::for_nodes(state, &state.setup.outdated).or_else(|| safeguard::for_members(state)) {
+        Some(advice) => format!("{advice} If the cluster is to stay as it is, {steps}, and reload."),
+        None => format!("{}, and reload.{alternative}", capitalized(&steps)),
+    };
     Some(IssueDetails::new(Severity::Warning, summary).with_cause(causes.join(" ")).with_remedy(remedy))
 }
 

@@ -6,7 +6,7 @@ use tidegate_event::Name;
 const MAX_NAMES: usize = 5;
 
 /// Joins names: `a, b and c`.
-pub(super) fn list(names: &[Name]) -> String {
+pub(crate) fn list(names: &[Name]) -> String {
     match names {
         [] => "none".to_owned(),
         [one] => one.to_string(),

@@ -68,7 +68,12 @@ pub fn subject(issue: &IssueEvent) -> Option<(Resource, &str)> {
     let cluster = || Resource { cluster: resource.cluster.clone(), ..Resource::new() };
     let metric = match Kind::of(&issue.key).map_or("", |kind| kind.name) {
         "cluster-unavailable" if magnitude(&issue.evidence).is_some() => return Some((cluster(), COMMIT_WAIT)),
-        "cluster-unavailable" | "cluster-consensus" | "node-restarting" | "node-fatal" | "log-truncation" => {
+        "cluster-unavailable"
+        | "cluster-consensus"
+        | "events-lost"
+        | "node-restarting"
+        | "node-fatal"
+        | "log-truncation" => {
             return Some((cluster(), LIVE_NODES));
         }
         "calls-failing" => FAILED_CALLS,

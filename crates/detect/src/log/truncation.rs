@@ -39,8 +39,8 @@ impl LogTruncation {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Start {node} until it stays up ({START}): it truncates its log at the first start and \
-                 ends again. To keep the deleted events, copy its data folder before."
+                "First stop {node}, disable its automatic restart, and copy its data directory: its next start deletes the \
+                 events. If you do not need them, start it until it stays up ({START}); it ends once more after the truncation."
             )
         });
         LogTruncationBuilder { settings }

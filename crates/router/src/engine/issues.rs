@@ -32,7 +32,7 @@ use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{
     ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, is_built_in_metric, set_problem};
+use tidegate_event::internal::{Audience, Kind, PLATFORM, SUPPLY, is_built_in_metric, set_problem};
 use tidegate_event::{
     ClusterChange, EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity,
     Signal,
@@ -233,7 +233,7 @@ impl Issues {
             if round.state.changes.contains(&ClusterChange::Moved) {
                 effects = self.close_former_cluster(&round.views.resource);
             }
-            self.ledger.observe_round(&round);
+            effects.events.extend(self.ledger.observe_round(&round));
             self.evidence.add_round(&round);
             effects.changes.extend(self.stories.clusters.observe(&round));
         }
@@ -431,10 +431,13 @@ impl Issues {
                 detector.forget_issue(issue);
             }
         });
-        let cause = format!(
-            "Closed by {author}. The problem was not measured as gone. If it is measured again, a new issue opens."
-        );
-        self.close(issues.iter().map(|issue| (issue.key.clone(), cause.clone())).collect())
+        let cause = |issue: &IssueEvent| match Kind::of(&issue.key) {
+            Some(kind) if kind.is_permanent => format!("Closed by {author}."),
+            _ => format!(
+                "Closed by {author}. The problem was not measured as gone. If it is measured again, a new issue opens."
+            ),
+        };
+        self.close(issues.iter().map(|issue| (issue.key.clone(), cause(issue))).collect())
     }
 
     /// Shows open issues to their detectors. Their findings wait for the next step that applies findings.

@@ -8,7 +8,7 @@ use crate::RouterError;
 use crate::engine::Episodes;
 
 impl Handle {
-    /// Closes a stale issue or that of an absent series, or such members of a group. Returns once that is durable.
+    /// Closes a stale issue, that of an absent series or of lost events, or such members of a group. Returns once that is durable.
     ///
     /// The cause names `author`, cut to 100 characters. The issue opens again if the problem is measured again.
     ///

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_mock_kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::{Backup, Cluster};
 
 use super::{Change, Curve, Plot, Report, Scenario};
 
@@ -35,7 +35,7 @@ const fn expiry(metric: &'static str, node: usize, days: i64) -> Change {
 }
 
 /// Each ends about a minute after the issue has closed.
-pub(super) const ISSUES: [Scenario; 22] = [
+pub(super) const ISSUES: [Scenario; 23] = [
     scenario(
         "certificate-expiry",
         360,
@@ -147,6 +147,20 @@ pub(super) const ISSUES: [Scenario; 22] = [
             (30, Change::Cluster(|cluster| restart_with_own_events(cluster, 3))),
             (120, Change::Cluster(|cluster| cluster.start(3))),
             (180, Change::Cluster(|cluster| cluster.start(3))),
+        ],
+    ),
+    scenario(
+        "events-lost",
+        240,
+        &[
+            (0, HEALTHY),
+            (40, "All nodes stop"),
+            (100, "{1} and {2} start without their volumes, and elect a leader"),
+            (160, "{3} has the last copy and stays stopped; only a person can close the issue"),
+        ],
+        &[
+            (40, Change::Cluster(|cluster| (1..=3).for_each(|node| cluster.kill(node)))),
+            (100, Change::Cluster(|cluster| (1..=2).for_each(|node| start_without_data(cluster, node)))),
         ],
     ),
     scenario(
@@ -265,6 +279,11 @@ pub(super) const ISSUES: [Scenario; 22] = [
         ],
     ),
 ];
+
+fn start_without_data(cluster: &Cluster, node: usize) {
+    cluster.restore(node, Backup::EMPTY);
+    cluster.start(node);
+}
 
 fn restart_with_own_events(cluster: &Cluster, node: usize) {
     cluster.kill(node);

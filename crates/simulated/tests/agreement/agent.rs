@@ -12,6 +12,8 @@ use crate::world::World;
 
 pub(crate) struct Agent {
     pub(crate) source: KurrentDb,
+    /// The alerts that it has sent.
+    pub(crate) events: Events,
     clock: ScriptedClock,
     bulk: Arc<MemoryLog>,
     state: Arc<MemoryState>,
@@ -24,13 +26,20 @@ impl Agent {
     }
 
     pub(crate) fn with_source(source: KurrentDb, clock: ScriptedClock) -> Self {
-        Self { source, clock, bulk: Arc::new(MemoryLog::new()), state: Arc::default(), running: None }
+        Self {
+            source,
+            events: Events::default(),
+            clock,
+            bulk: Arc::new(MemoryLog::new()),
+            state: Arc::default(),
+            running: None,
+        }
     }
 
     /// Starts the agent unless it runs.
     pub(crate) fn start(&mut self) {
         self.running.get_or_insert_with(|| {
-            let router = router(self.clock, &Events::default())
+            let router = router(self.clock, &self.events)
                 .with_polled_source(self.source.clone(), self.source.resources())
                 .with_storage(Arc::clone(&self.bulk), Arc::clone(&self.state))
                 .build()

@@ -4,6 +4,7 @@
 mod advice;
 mod changes;
 mod comparison;
+mod examples;
 mod file;
 mod picture;
 mod site;

@@ -23,6 +23,7 @@ const BEFORE: Duration = Duration::from_secs(90);
 pub(crate) struct Alert {
     /// The severity, summary, resource and cause of each event.
     pub(crate) texts: Vec<(i64, String)>,
+    pub(crate) remedies: Vec<(i64, String)>,
     pub(crate) closed: Option<i64>,
 }
 
@@ -56,6 +57,7 @@ pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (
         if event.is_closed() {
             alert.closed = Some(at);
         } else if !event.stale && event.notice() != Some(Notice::Reminder) {
+            alert.remedies.push((at, event.remedy.to_string()));
             alert.texts.push((at, text(&event).replace(&setup.network(), RECORDED)));
         }
     }

@@ -17,6 +17,8 @@ pub(crate) struct Expected {
     alerts: Vec<ExpectedAlert>,
     may: Vec<Regex>,
     never: Vec<Never>,
+    /// Periods, each with a pattern that all remedies match then.
+    remedies: Vec<(RangeInclusive<i64>, Regex)>,
     /// Times, each with the most alerts that are open then.
     open_at: Vec<(i64, usize)>,
     /// The periods in which the verdict is "healthy", and those in which it is not.
@@ -52,9 +54,32 @@ impl Expected {
             alerts: list(value, "alert").map(ExpectedAlert::new).collect(),
             may: list(value, "may").map(pattern).collect(),
             never: list(value, "never").map(Never::new).collect(),
+            remedies: list(value, "remedies")
+                .map(|one| {
+                    (period(field(one, "during").expect("a period")), pattern(field(one, "say").expect("a pattern")))
+                })
+                .collect(),
             open_at: list(value, "open_at").map(open_limit).collect(),
         };
         table.iter().map(|(name, value)| expected(name.get_ref(), value.get_ref())).collect()
+    }
+
+    pub(crate) fn wrong_remedies(&self, alerts: &[Alert]) -> Vec<String> {
+        let mut errors = Vec::new();
+        for (at, pattern) in
+            self.remedies.iter().flat_map(|(period, pattern)| period.clone().map(move |at| (at, pattern)))
+        {
+            let open = alerts.iter().filter(|alert| alert.is_open_at(at));
+            let current = open.filter_map(|alert| alert.remedies.iter().rfind(|(since, _)| *since <= at));
+            errors.extend(
+                current
+                    .filter(|(_, text)| !pattern.is_match(text))
+                    .map(|(since, text)| format!("wrong remedy since {since} s: {text}")),
+            );
+        }
+        errors.sort();
+        errors.dedup();
+        errors
     }
 
     /// Returns whether the verdict must be "healthy" at a time; `None` if that is not checked.

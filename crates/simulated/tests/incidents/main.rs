@@ -80,6 +80,7 @@ fn check(expected: &Expected, count: usize) -> bool {
     for offset in (0..count).map(|index| index * OFFSETS / count) {
         let (alerts, mut errors) = alerts::replay(&incident, expected, offset as f64);
         errors.extend(expected.errors(&alerts));
+        errors.extend(expected.wrong_remedies(&alerts));
         right += usize::from(errors.is_empty());
         for error in errors {
             let _ = writeln!(report, "  offset {offset}: {error}");
@@ -96,7 +97,8 @@ fn check(expected: &Expected, count: usize) -> bool {
 fn timeline(incident: &Incident, alerts: &[Alert]) -> String {
     let mut rows: Vec<(i64, String)> = incident.events().map(|(at, event)| (at, format!("== {event}"))).collect();
     for alert in alerts {
-        rows.extend(alert.texts.iter().cloned());
+        let events = alert.texts.iter().zip(&alert.remedies);
+        rows.extend(events.map(|((at, text), (_, remedy))| (*at, format!("{text}\n{:13}remedy {remedy}", ""))));
         rows.extend(alert.closed.map(|at| (at, format!("closed: {:.80}", alert.texts[0].1))));
     }
     rows.sort();

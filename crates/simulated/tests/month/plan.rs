@@ -47,8 +47,8 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
             plan.push(Stretch { name, start, length, script, fault: None, restart: restart(length, pause, random) });
         }
     }
-    // These two only combine the faults of the others.
-    let faults = Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest"));
+    // Two only combine the faults of the others, and the cluster does not recover from the third.
+    let faults = Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest" | "events-lost"));
     let (of_consumers, others) = faults.partition(|fault| fault.consumer().is_some());
     add_faults(&mut plan, others, random);
     // With their own generator, the consumers do not change the months that once failed.

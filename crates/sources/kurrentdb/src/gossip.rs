@@ -3,6 +3,7 @@
 mod comparison;
 mod entries;
 mod identity;
+mod losses;
 mod majority;
 mod members;
 mod memory;

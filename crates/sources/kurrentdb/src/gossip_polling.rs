@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use futures::future::{join, join_all};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::{
-    COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, WRITER_BLOCKED,
+    COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, WRITER_BLOCKED, safeguard,
 };
 use tidegate_event::internal::ADVICE;
 use tidegate_event::{
@@ -165,7 +165,8 @@ impl GossipPoller {
 
     /// Returns the sample with the advice, if a review is due. After the last piece of advice, it is empty once.
     fn advice(&mut self, round: &Round) -> Option<Signal> {
-        let is_due = self.rounds.is_multiple_of(REVIEW_ROUNDS);
+        let is_due = self.rounds.is_multiple_of(REVIEW_ROUNDS)
+            || safeguard::has_changed(&self.latest.lock().state, &round.state);
         self.rounds += 1;
         if !is_due {
             return None;

@@ -8,6 +8,7 @@ use axum::response::IntoResponse as _;
 use chrono::TimeDelta;
 use tidegate_detect::Ledger;
 use tidegate_detect::kinds::charts;
+use tidegate_event::internal::Kind;
 use tidegate_event::internal::web_address;
 use tidegate_event::{EpisodeId, IssueEvent, Link, Name, Reading};
 use tidegate_health::PostMortem;
@@ -108,6 +109,10 @@ impl IssuePage {
 
     fn can_close(&self) -> bool {
         self.layout.can_change && Ledger::can_close(&self.issue.event)
+    }
+
+    fn is_permanent(&self) -> bool {
+        Kind::of(&self.issue.event.key).is_some_and(|kind| kind.is_permanent)
     }
 
     fn heading(&self) -> &str {

@@ -31,6 +31,10 @@ pub(super) fn collect<'a>(comparison: &'a Comparison, responses: &'a [NodeGossip
     entries
 }
 
+pub(super) fn live_voters<'a>(entries: &'a Entries<'_>) -> impl Iterator<Item = &'a GossipMember> {
+    entries.values().map(|entry| entry.best).filter(|entry| entry.alive && !entry.read_only)
+}
+
 /// Merges the entries of a node that has kept its address for clients, but has a new internal one.
 ///
 /// The server lists the former pod as a dead member for 30 minutes. Members behind a gateway share an address too, but

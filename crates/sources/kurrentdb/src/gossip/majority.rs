@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{ClusterSize, ClusterState, MemberRole, Name};
 
-use super::entries::Entries;
+use super::entries::{Entries, live_voters};
 use super::response::{Gossip, GossipMember};
 use super::{NodeGossip, successes};
 
@@ -111,8 +111,4 @@ impl Majority {
         }
         self.saved.lone_leader.as_ref().map(|lone| lone.node.clone())
     }
-}
-
-fn live_voters<'a>(entries: &'a Entries<'_>) -> impl Iterator<Item = &'a GossipMember> {
-    entries.values().map(|entry| entry.best).filter(|entry| entry.alive && !entry.read_only)
 }

@@ -10,6 +10,7 @@ use tidegate_detect::internal::ClusterHistory;
 use tidegate_event::{Cursor, Name};
 
 use super::GossipSettings;
+use super::losses::Losses;
 use super::majority::MajorityMemory;
 use super::members::{Members, Standby};
 use super::size::SizeMemory;
@@ -27,6 +28,7 @@ pub(super) struct Memory {
     pub(super) added: Option<Vec<Name>>,
     pub(super) moved: Option<Move>,
     pub(super) majority: MajorityMemory,
+    pub(super) losses: Losses,
     pub(super) members: Members,
     pub(super) size: SizeMemory,
     pub(super) history: ClusterHistory,
@@ -41,6 +43,7 @@ pub(super) struct Snapshot<'a> {
     pub(super) added: &'a [Name],
     pub(super) moved: Option<&'a Move>,
     pub(super) majority: &'a MajorityMemory,
+    pub(super) losses: &'a Losses,
     pub(super) members: &'a Members,
     pub(super) size: &'a SizeMemory,
     pub(super) history: &'a ClusterHistory,

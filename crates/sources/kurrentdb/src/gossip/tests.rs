@@ -3,6 +3,7 @@
 mod assembly;
 mod comparison;
 mod identity;
+mod losses;
 mod response;
 mod situations;
 

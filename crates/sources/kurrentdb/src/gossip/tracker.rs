@@ -12,6 +12,8 @@ use tidegate_event::{ClusterChange, ClusterSize, ClusterState, ClusterViews, Cur
 pub(super) use self::screening::Move;
 use self::screening::Screening;
 use super::comparison::Comparison;
+use super::entries::Entries;
+use super::losses::{Evidence, Losses};
 use super::majority::Majority;
 use super::members::{KnownMember, Members, Turnover};
 use super::memory::{Memory, Snapshot};
@@ -38,6 +40,7 @@ pub(crate) struct ClusterTracker {
     starts: Starts,
     positions: Positions,
     majority: Majority,
+    losses: Losses,
     pub(super) screening: Screening,
     /// The addresses that were added to the configuration, and have not led to the cluster yet.
     added: Vec<Name>,
@@ -93,6 +96,7 @@ impl ClusterTracker {
             screening: Screening::default(),
             added: memory.added.unwrap_or_default(),
             moved: memory.moved,
+            losses: memory.losses,
             needs_credentials: memory.needs_credentials,
             saved: 0,
             settings,
@@ -113,6 +117,7 @@ impl ClusterTracker {
             added: &self.added,
             moved: self.moved.as_ref(),
             majority: &self.majority.saved,
+            losses: &self.losses,
             members,
             size: &self.size.saved,
             history,
@@ -157,7 +162,12 @@ impl ClusterTracker {
         state.setup = self.setup(seen.steady);
         state.lone_leader = self.majority.lone_leader(&state);
         state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
-        let progress = self.add_positions(&comparison, &responses, seen, &mut state);
+        let entries = entries::collect(&comparison, &responses);
+        self.losses.observe(
+            Evidence { responses: &responses, entries: &entries, members: &self.members, at: seen.at },
+            &mut state,
+        );
+        let progress = self.add_positions(&entries, seen, &mut state);
         let window = to_ms(self.start_window());
         let now = seen.steady.timestamp_millis();
         let starts = if has_responses { self.starts.count(&mut state, now, window) } else { Vec::new() };
@@ -240,16 +250,9 @@ impl ClusterTracker {
         (removed.into_iter().collect(), replicas.into_iter().collect())
     }
 
-    fn add_positions(
-        &mut self,
-        comparison: &Comparison,
-        responses: &[NodeGossip],
-        seen: &Observations,
-        state: &mut ClusterState,
-    ) -> Outcome {
-        let entries = entries::collect(comparison, responses).into_iter();
+    fn add_positions(&mut self, entries: &Entries<'_>, seen: &Observations, state: &mut ClusterState) -> Outcome {
         let entries: BTreeMap<Name, GossipMember> =
-            entries.map(|(address, entry)| (self.members.name_of(address), entry.best.clone())).collect();
+            entries.iter().map(|(address, entry)| (self.members.name_of(address), entry.best.clone())).collect();
         let leader = state.leader();
         self.positions.leader_has_failures = leader.is_some_and(|leader| seen.calls.overloaded.contains(&leader.name));
         self.positions.leader_has_appended = leader.is_some_and(|leader| seen.calls.appending.contains(&leader.name));
@@ -272,7 +275,7 @@ impl ClusterTracker {
     fn outcome(&self, state: &ClusterState, check: &ConsensusCheck, of_positions: Outcome) -> Outcome {
         if !state.broken_links.is_empty() {
             Outcome::BrokenLink
-        } else if check.is_bad() || self.size.is_settling() {
+        } else if check.is_bad() || self.size.is_settling() || self.losses.awaits_confirmation() {
             Outcome::Bad
         } else {
             of_positions

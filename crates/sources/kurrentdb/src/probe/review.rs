@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
+use tidegate_detect::internal::safeguard;
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState};
 
 use super::info::Info;
@@ -30,12 +31,7 @@ pub(super) fn review(round: &Round, nodes: &[Responses]) -> Vec<String> {
     let versions = versions(nodes);
     let mut findings = vec![mixed_versions(&versions)];
     findings.extend(FLAWS.iter().map(|flaw| flawed_versions(flaw, &versions)));
-    findings.extend([
-        insecure_mode(nodes),
-        even_voters(&round.state),
-        dead_replicas(&round.dead_replicas),
-        different_clocks(nodes),
-    ]);
+    findings.extend([insecure_mode(nodes), even_voters(&round.state), dead_replicas(round), different_clocks(nodes)]);
     findings.into_iter().flatten().map(|finding| format!("{cluster} {finding}.")).collect()
 }
 
@@ -105,8 +101,11 @@ fn even_voters(state: &ClusterState) -> Option<String> {
     (count > 0 && count.is_multiple_of(2)).then(|| format!("has {count} voting nodes: {}. {remedy}", voters.join(", ")))
 }
 
-fn dead_replicas(names: &[Name]) -> Option<String> {
-    let remedy = "Start them, unless they were removed on purpose";
+fn dead_replicas(round: &Round) -> Option<String> {
+    let names = &round.dead_replicas;
+    let safeguard = safeguard::for_nodes(&round.state, names);
+    let remedy =
+        safeguard.as_deref().unwrap_or("Start them, unless they were removed on purpose").trim_end_matches('.');
     (!names.is_empty()).then(|| format!("lists dead read-only replicas: {}. {remedy}", names.join(", ")))
 }
 

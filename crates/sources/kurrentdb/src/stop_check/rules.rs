@@ -1,6 +1,6 @@
 //! Decides from a few successive states whether a node may stop.
 
-use tidegate_detect::internal::SetupWarning;
+use tidegate_detect::internal::{SetupWarning, safeguard};
 use tidegate_event::figure::bytes;
 use tidegate_event::internal::{host, is_name_of, short_host};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence, Resource};
@@ -11,6 +11,12 @@ const ELECTION: &str = "An election is running, or has just ended.";
 
 /// Judges the node with this name. `first` is the state at the start of the check.
 pub(super) fn judge(name: &str, first: &ClusterState, later: &[ClusterState]) -> StopCheck {
+    let mut check = judge_majority(name, first, later);
+    check.notes.extend(safeguard::for_members(later.last().unwrap_or(first)));
+    check
+}
+
+fn judge_majority(name: &str, first: &ClusterState, later: &[ClusterState]) -> StopCheck {
     let no = |reason, is_final| StopCheck { reasons: vec![reason], is_final, ..StopCheck::default() };
     let last = later.last().unwrap_or(first);
     if let Some(address) = std::iter::once(first).chain(later).flat_map(|state| &state.setup.foreign).next() {

@@ -186,3 +186,20 @@ async fn reports_the_expiry_date_of_a_certificate_even_if_the_connection_fails()
     let unlimited = node(&signed(&ours, "localhost", false), None).await;
     assert_eq!(certificate_not_after(unlimited, &ca).await, (Some(67_090_118_400.0), true));
 }
+
+#[tokio::test]
+async fn a_verified_node_outlasts_its_ca_and_is_reported_until_the_file_has_both() {
+    let (former, new) = (authority(), authority());
+    let address = node(&signed(&former, "127.0.0.1", false), None).await;
+    let ca_file = file("");
+    for (content, unverified) in [(former.pem(), 0), (new.pem(), 1), (new.pem() + &former.pem(), 0)] {
+        std::fs::write(ca_file.path(), content).expect("written");
+        let source =
+            KurrentDb::builder("orders").with_nodes([format!("https://{address}")]).with_ca_file(ca_file.path());
+        let signals = Intakes::open(source.without_metrics()).await.next().await.signals;
+        let mut rounds = tidegate_detect::ClusterRounds::default();
+        let round = signals.iter().find_map(|signal| rounds.observe(signal)).expect("a round");
+        assert!(round.views.nodes[0].view.is_ok(), "{:?}", round.views);
+        assert_eq!(round.state.setup.unverified.len(), unverified);
+    }
+}

@@ -27,6 +27,10 @@ impl KnownMember {
         self.last_seen.as_ref().is_some_and(|seen| seen.process == entry.instance)
     }
 
+    pub(in crate::gossip) fn last_position(&self) -> Option<u64> {
+        self.last_seen.as_ref()?.position
+    }
+
     pub(in crate::gossip) fn is_at(&self, entry: &GossipMember) -> bool {
         self.address == entry.client || entry.internal.as_ref() == Some(&self.address)
     }

@@ -1,0 +1,177 @@
+//! Single stories, with their texts and the operator's reactions.
+
+use std::time::Duration;
+
+use tidegate_base::Clock;
+use tidegate_event::{Fields, IssueEvent, LogLevel, LogRecord, Resource, Sample, Severity, Signal};
+use tidegate_router::MuteMatcher;
+use tidegate_status::HealthReport;
+
+use super::file::Style;
+use super::site::{Site, address};
+use super::story::{Change, Story};
+
+const MINUTE: Duration = Duration::from_mins(1);
+
+/// Starts three voters. Each test needs its own `number`, for its port.
+async fn start(number: u32, style: Style) -> Site {
+    let story = Story {
+        voters: 3,
+        replicas: 0,
+        style,
+        reads_size: false,
+        has_expected_nodes: true,
+        ..Story::new(4_990 + number)
+    };
+    let site = Site::start(&story).await;
+    site.run(2 * MINUTE).await;
+    site
+}
+
+async fn play(site: &mut Site, change: Change) {
+    site.apply(change).await;
+    site.agent.start();
+    site.run(2 * MINUTE).await;
+}
+
+async fn open(site: &Site, kind: &str) -> Vec<IssueEvent> {
+    let issues = site.agent.handle().snapshot().await.expect("a running agent").issues;
+    issues.iter().filter(|issue| **issue.key.kind() == *kind).cloned().collect()
+}
+
+fn node(name: &str) -> Resource {
+    Resource::new().with_cluster("orders").with_node(name)
+}
+
+/// Logs a fatal error under the host name of a node.
+async fn log_crash(site: &Site, machine: usize) {
+    let host = node(&address(site.story.seed, machine).ip().to_string());
+    let line = LogRecord::new(host, "Host terminated", site.clock.now()).with_level(LogLevel::Fatal);
+    let signal = Signal::from(line.with_fields(Fields::from_iter([("ProcessId", "1")])));
+    site.agent.handle().publish([signal]).await.expect("a running agent");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_loss_opens_once_and_only_a_person_closes_it() {
+    let mut site = start(0, Style::All).await;
+    site.agent.stop().await;
+    play(&mut site, Change::Restore).await;
+    site.run(16 * MINUTE).await;
+    let [first] = &open(&site, "events-lost").await[..] else { panic!("not one issue") };
+    assert_eq!((first.severity, &*first.summary), (Severity::Critical, "Cluster orders has lost committed events"));
+    assert!(!first.stale && !first.is_recovered());
+
+    play(&mut site, Change::Restore).await;
+    let both = open(&site, "events-lost").await;
+    assert_eq!(both.len(), 2);
+    for issue in both {
+        site.agent.handle().close_stale(issue.episode, "anna").await.expect("closed");
+    }
+    site.run(MINUTE).await;
+    site.agent.stop().await;
+    play(&mut site, Change::PowerFailure).await;
+    assert_eq!(open(&site, "events-lost").await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_voters_without_the_events_are_a_warning() {
+    let mut site = start(1, Style::Balancer).await;
+    play(&mut site, Change::Migration { stops_former: true }).await;
+    let issue = open(&site, "events-lost").await.remove(0);
+    assert_eq!(issue.severity, Severity::Warning);
+    assert!(issue.cause.contains("migration") && issue.cause.contains(&site.blue.address(3)), "{}", issue.cause);
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_advice_protects_the_last_copy_until_it_has_joined() {
+    let mut site = start(2, Style::All).await;
+    log_crash(&site, 3).await;
+    let usual = open(&site, "node-fatal").await.remove(0).remedy;
+    play(&mut site, Change::VolumesLost).await;
+    let advice = format!("Stop {}, disable its automatic restart, and copy", site.blue.address(3));
+    for kind in ["events-lost", "cluster-consensus", "node-fatal"] {
+        let remedy = open(&site, kind).await.remove(0).remedy;
+        assert!(remedy.starts_with(&advice), "{kind}: {remedy}");
+    }
+    let cursor = site.agent.handle().cursor("kurrentdb").await.expect("a running agent");
+    let source = site.agent.source.clone().remembering(cursor.expect("a cursor"));
+    let check = site.run_during(source.ok_to_stop(&site.blue.address(2))).await;
+    assert!(check.notes.concat().contains(&advice), "{check:?}");
+
+    site.blue.start(3);
+    site.run(MINUTE).await;
+    assert_eq!(open(&site, "node-fatal").await[0].remedy, usual);
+    assert!(open(&site, "events-lost").await[0].remedy.starts_with("To restore the events"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_remedy_starts_the_peers_of_a_lone_leader() {
+    let mut site = start(3, Style::All).await;
+    let advice = format!("Keep all nodes except {} stopped", site.blue.address(1));
+    for (change, kind, count) in
+        [(Change::LoneSurvivor(0), "cluster-consensus", 2), (Change::Death(0), "cluster-unavailable", 1)]
+    {
+        play(&mut site, change).await;
+        let remedies: Vec<bool> = open(&site, kind).await.iter().map(|issue| issue.remedy.contains(&advice)).collect();
+        assert_eq!(remedies, vec![true; count], "{kind}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lone_leader_is_recognised_by_its_commits_although_its_peers_run() {
+    let mut site = start(4, Style::All).await;
+    site.agent.stop().await;
+    site.apply(Change::LoneSurvivor(0)).await;
+    site.blue.start(2);
+    site.run(MINUTE).await;
+    site.agent.start();
+    site.run(MINUTE).await;
+    let issues = open(&site, "cluster-consensus").await;
+    assert_eq!(issues.iter().filter(|issue| issue.remedy.starts_with("Keep all nodes")).count(), 2, "{issues:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_outage_of_the_former_cluster_closes_as_no_longer_monitored() {
+    let mut site = start(5, Style::Balancer).await;
+    play(&mut site, Change::MajorityLost).await;
+    play(&mut site, Change::Migration { stops_former: false }).await;
+    let events = site.agent.events.lock().expect("no panic");
+    let last = events.iter().rfind(|event| &**event.key.kind() == "cluster-unavailable").expect("an outage");
+    assert!(last.is_closed() && last.cause.starts_with("No longer monitored"), "{last:?}");
+    assert!(events.iter().all(|event| &**event.key.kind() != "events-lost"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_belongs_to_its_node_and_a_machine_is_no_node() {
+    let site = start(6, Style::All).await;
+    log_crash(&site, 2).await;
+    let issue = open(&site, "node-fatal").await.remove(0);
+    let is_muted_by =
+        |number| MuteMatcher::new().with_resource(node(&site.blue.address(number))).matches_issue(&issue.key);
+    assert_eq!([1, 2, 3].map(is_muted_by), [false, true, false]);
+
+    let sample = |name| Sample::new(name, node("worker-2"), 1.0, "1", site.clock.now()).expect("finite");
+    site.agent
+        .handle()
+        .publish(["system.cpu.physical.count", "system.load.1m"].map(sample))
+        .await
+        .expect("a running agent");
+    let reports = HealthReport::of_clusters(site.agent.handle(), &["orders"], site.clock.now()).await;
+    let report = serde_json::to_value(&reports.expect("a running agent")[0]).expect("JSON");
+    let count = |field: &str| report[field].as_array().expect("a list").len();
+    assert_eq!((count("nodes"), count("machines"), report["nodes"][1]["open_issues"].as_u64()), (3, 1, Some(1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_node_may_stop_next_to_one_in_a_crash_loop() {
+    let site = start(7, Style::All).await;
+    for _ in 0..3 {
+        site.blue.restart(3);
+        site.run(MINUTE).await;
+    }
+    let cursor = site.agent.handle().cursor("kurrentdb").await.expect("a running agent");
+    let source = site.agent.source.clone().remembering(cursor.expect("a cursor"));
+    for (number, may_stop) in [(2, false), (3, true)] {
+        assert_eq!(site.run_during(source.ok_to_stop(&site.blue.address(number))).await.is_ok(), may_stop);
+    }
+}

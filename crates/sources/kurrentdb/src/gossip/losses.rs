@@ -1,0 +1,192 @@
+//! Finds lost events: a leader has an unknown epoch that begins below the position that an earlier leader had committed.
+//!
+//! Only the own entry of a leader counts, while its majority follows it. A restarted node also reports events that were never
+//! replicated, and peers list the winner of an election as the leader before it has its epoch.
+
+use std::hash::{Hash, Hasher};
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{ClusterChange, ClusterState, EventLoss, Name};
+
+use super::entries::Entries;
+use super::members::{KnownMember, Members};
+use super::response::GossipMember;
+use super::{NodeGossip, successes};
+use crate::address::Address;
+
+/// The number of epochs remembered. A frozen leader reports its old one when it continues.
+const EPOCH_LIMIT: usize = 8;
+/// The number of losses whose copies are protected.
+const LOSS_LIMIT: usize = 8;
+/// The seconds after which the time of an unchanged position is saved again.
+const TIME_STEP: i64 = 300;
+
+#[derive(Debug, Default, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Losses {
+    /// The IDs of the leaders' epochs, oldest first.
+    epochs: Vec<Name>,
+    committed: Option<Committed>,
+    /// A sign that the next round with a leader confirms or refutes.
+    suspected: Option<EventLoss>,
+    confirmed: Vec<EventLoss>,
+}
+
+/// The last commit position of the latest epoch.
+#[derive(Debug, Serialize, Deserialize)]
+struct Committed {
+    position: u64,
+    /// In seconds since 1970.
+    seen_at: i64,
+    /// The process of the leader.
+    process: Name,
+    /// The members at that time. They may be replaced before the next leader is elected.
+    holders: Vec<Holder>,
+}
+
+#[derive(Debug, Hash, Serialize, Deserialize)]
+struct Holder {
+    name: Name,
+    address: Address,
+    /// The position of its last event, if it was down.
+    stopped_at: Option<u64>,
+}
+
+/// The data of a round.
+#[derive(Clone, Copy)]
+pub(super) struct Evidence<'a> {
+    pub(super) responses: &'a [NodeGossip],
+    pub(super) entries: &'a Entries<'a>,
+    pub(super) members: &'a Members,
+    pub(super) at: DateTime<Utc>,
+}
+
+/// A leader that its majority follows.
+struct Leader<'a> {
+    name: Name,
+    entry: &'a GossipMember,
+    epoch: Name,
+    epoch_start: u64,
+}
+
+impl Hash for Committed {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.position, self.seen_at / TIME_STEP, &self.process, &self.holders).hash(hasher);
+    }
+}
+
+impl Losses {
+    /// Processes a round, and adds the losses to its state.
+    pub(super) fn observe(&mut self, round: Evidence<'_>, state: &mut ClusterState) {
+        if let Some(leader) = round.leader(state) {
+            match self.suspected.take().filter(|loss| !self.refutes(loss, &leader, round)) {
+                Some(loss) => {
+                    add(&mut self.confirmed, loss, LOSS_LIMIT);
+                    state.changes.push(ClusterChange::EventsLost);
+                }
+                None => self.suspected = self.find_sign(&leader, round, state),
+            }
+            if self.suspected.is_none() {
+                self.follow(&leader, round);
+            }
+            for loss in self.confirmed.iter_mut().chain(&mut self.suspected) {
+                let has_none =
+                    |entry: &GossipMember| leader.leads(entry) || entry.written.is_some_and(|end| end <= loss.from);
+                loss.copies.retain(|name| !round.running(name).is_some_and(has_none));
+            }
+        }
+        state.losses = self.confirmed.iter().chain(&self.suspected).cloned().collect();
+    }
+
+    /// Returns whether the next round must follow within seconds.
+    pub(super) fn awaits_confirmation(&self) -> bool {
+        self.suspected.is_some()
+    }
+
+    fn find_sign(&self, leader: &Leader<'_>, round: Evidence<'_>, state: &ClusterState) -> Option<EventLoss> {
+        let committed = self.committed.as_ref()?;
+        if self.epochs.contains(&leader.epoch) || leader.epoch_start >= committed.position {
+            return None;
+        }
+        // A single configured address can lead to any node.
+        let has_names = state.setup.configured.len() > 1;
+        let is_known = |voter: &KnownMember| {
+            committed
+                .holders
+                .iter()
+                .any(|holder| holder.address == voter.address || (has_names && holder.name == voter.name()))
+        };
+        let copies =
+            committed.holders.iter().filter(|holder| holder.stopped_at.is_none_or(|end| end >= leader.epoch_start));
+        let mut loss = EventLoss::default();
+        (loss.epoch, loss.leader) = (leader.epoch.clone(), leader.name.clone());
+        (loss.from, loss.to) = (leader.epoch_start, committed.position);
+        loss.last_seen_at = DateTime::from_timestamp(committed.seen_at, 0)?;
+        loss.may_be_migration = !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
+        loss.copies = copies.map(|holder| holder.name.clone()).collect();
+        Some(loss)
+    }
+
+    /// Returns whether the sign came from an outdated leader. A process gives up committed events only by a restart.
+    fn refutes(&self, loss: &EventLoss, leader: &Leader<'_>, round: Evidence<'_>) -> bool {
+        let had_events =
+            |entry: &GossipMember| self.committed.iter().any(|committed| committed.process == entry.instance);
+        let is_followed_by_them = round.live_voters().any(|entry| had_events(entry) && leader.leads(entry));
+        self.epochs.contains(&leader.epoch) || (leader.epoch_start >= loss.to && is_followed_by_them)
+    }
+
+    /// Records the commit position of a leader, unless its epoch is outdated.
+    fn follow(&mut self, leader: &Leader<'_>, round: Evidence<'_>) {
+        if !self.epochs.contains(&leader.epoch) {
+            add(&mut self.epochs, leader.epoch.clone(), EPOCH_LIMIT);
+        } else if self.epochs.last() != Some(&leader.epoch) {
+            return;
+        }
+        let holder = |member: &KnownMember| {
+            let is_current = round.entries.get(&member.address).is_some_and(|entry| leader.leads(entry.best));
+            let stopped_at = member.last_position().filter(|_| !is_current);
+            Holder { name: member.name(), address: member.address.clone(), stopped_at }
+        };
+        self.committed = Some(Committed {
+            position: leader.entry.indexed.unwrap_or_default(),
+            seen_at: round.at.timestamp(),
+            process: leader.entry.instance.clone(),
+            holders: round.members.iter().map(holder).collect(),
+        });
+    }
+}
+
+impl<'a> Evidence<'a> {
+    fn leader(self, state: &ClusterState) -> Option<Leader<'a>> {
+        let name = state.leader()?.name.clone();
+        let entry = self.running(&name).filter(|entry| entry.is_live_leader())?;
+        successes(self.responses).find(|view| view.own_member() == Some(entry))?;
+        let epoch = entry.epoch.as_ref()?;
+        let leader = Leader { name, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
+        let voters = self.live_voters().count().min(state.size.at_most.unwrap_or(usize::MAX));
+        (self.live_voters().filter(|entry| leader.leads(entry)).count() > voters / 2).then_some(leader)
+    }
+
+    /// Returns the entry of the member with this name, if it is alive.
+    fn running(self, name: &Name) -> Option<&'a GossipMember> {
+        let member = self.members.iter().find(|member| member.name() == *name || member.address.name() == *name)?;
+        Some(self.entries.get(&member.address)?.best).filter(|entry| entry.alive)
+    }
+
+    fn live_voters(self) -> impl Iterator<Item = &'a GossipMember> {
+        super::entries::live_voters(self.entries)
+    }
+}
+
+impl Leader<'_> {
+    /// Returns whether a member has the history of this leader.
+    fn leads(&self, entry: &GossipMember) -> bool {
+        entry.alive && entry.is_settled() && entry.epoch == self.entry.epoch
+    }
+}
+
+fn add<T>(list: &mut Vec<T>, item: T, limit: usize) {
+    list.push(item);
+    list.drain(..list.len().saturating_sub(limit));
+}
