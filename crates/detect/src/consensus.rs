@@ -258,6 +258,7 @@ impl ClusterConsensus {
             let verdict = match check.commits {
                 _ if check.is_outage() => Verdict::Bad(alerts.of_outage()),
                 Commits::Undecided => return BTreeMap::new(),
+                _ if state.lone_leader.is_some() => Verdict::Good(format!("{} leads alone.", list(&state.leaders))),
                 Commits::Seen => Verdict::Good(format!("The cluster commits writes. {}", check.availability.cause())),
                 _ => Verdict::Good(check.availability.cause()),
             };

@@ -67,7 +67,7 @@ impl EventsLost {
         };
         let (holders, first_step) = if copies.is_empty() {
             (
-                "No known node has another log now.".to_owned(),
+                "No known node has more events than the leader.".to_owned(),
                 format!("To restore the events from a copy or a backup, follow {MANUAL}."),
             )
         } else {

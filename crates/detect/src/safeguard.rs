@@ -14,9 +14,10 @@ pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
     before.lone_leader != after.lone_leader || before.last_copies() != after.last_copies()
 }
 
-/// Returns the advice about the current members; `None` if all may start.
+/// Returns the advice about the current members and the dead seeds; `None` if all may start.
 pub fn for_members(state: &ClusterState) -> Option<String> {
-    for_nodes(state, state.nodes.iter().map(|node| &node.name)).or_else(|| state.lone_leader.as_ref().map(keep_stopped))
+    for_nodes(state, state.nodes.iter().map(|node| &node.name).chain(&state.size.suspects))
+        .or_else(|| state.lone_leader.as_ref().map(keep_stopped))
 }
 
 /// Returns the advice about some nodes, under any of their names; `None` if they may start.
@@ -44,7 +45,7 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String
     let resource = issue.resource();
     match (kind, &resource.node, &resource.part) {
         (_, Some(_), _) => for_nodes(state, node_names(issue)),
-        (ClusterConsensus::KIND, _, None) => for_nodes(state, state.last_copies()).or_else(|| for_members(state)),
+        (ClusterConsensus::KIND, _, None) => for_members(state),
         (ClusterConsensus::UNAVAILABLE, ..) => {
             let first = match &state.lone_leader {
                 Some(leader) => {

@@ -24,6 +24,8 @@ use crate::run::requests::clusters::{self, Report};
 
 /// Enough for two rounds of gossip, even if a node does not respond.
 const DURATION: Duration = Duration::from_secs(11);
+const UNKNOWN_HISTORY: &str = "Only a running agent can detect lost events. If the running nodes were restored or have lost their \
+                               data, copy the data directory of a stopped node before it starts.";
 
 pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, Failure> {
     let read = if args.addresses.is_empty() { read_file } else { address::read };
@@ -121,9 +123,16 @@ async fn measure(mut plan: Plan, clusters: Vec<KurrentDb>) -> Result<Vec<HealthR
 }
 
 async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Failure> {
-    let (inspection, ()) =
-        join(timeout(DURATION, cluster.clone().without_metrics().without_consumers().inspect()), sleep(DURATION)).await;
-    let advice = inspection.unwrap_or_default().advice;
+    let (inspection, ()) = join(
+        timeout(DURATION, cluster.clone().without_metrics().without_consumers().inspect_with_state()),
+        sleep(DURATION),
+    )
+    .await;
+    let (inspection, state) = inspection.unwrap_or_default();
+    let mut advice = inspection.advice;
+    if state.leader().is_some() && state.voters().any(|node| !node.is_alive()) {
+        advice.push(UNKNOWN_HISTORY.to_owned());
+    }
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
 }
 

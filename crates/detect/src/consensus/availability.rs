@@ -123,7 +123,14 @@ impl Availability {
         };
         // A node that does not respond at all is the more likely cause of an outage.
         let silent = nodes_with(&is_silent);
+        let foreign = nodes_with(&|kind| kind == ViewErrorKind::ForeignCluster);
         match failed.first() {
+            Some(_) if !silent.is_empty() && !foreign.is_empty() => format!(
+                "If you have recovered this cluster on {}, keep the other nodes stopped, and list only the running ones in \
+                 `nodes`. Otherwise: {}",
+                list(&foreign),
+                failure_remedy(ViewErrorKind::Refused, &silent)
+            ),
             Some(_) if !silent.is_empty() => failure_remedy(ViewErrorKind::Refused, &silent),
             Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
             None if is_single_node => "Check the ClusterSize of the node, and the errors in its log.".to_owned(),

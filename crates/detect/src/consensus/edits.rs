@@ -94,8 +94,13 @@ pub(super) fn if_retired(node: &NodeState, state: &ClusterState) -> Option<Strin
     let delete = if is_listed { format!("delete {name} from `nodes`, ") } else { String::new() };
     Some(if is_listed && is_complete {
         format!("If it was retired, {delete}and reload.")
+    } else if state.size.for_stop_check() <= 3 {
+        // A smaller cluster would survive no failure.
+        "If it was retired, add a new node in its place, and keep `expected_nodes`.".to_owned()
     } else {
-        format!("If it was retired, {delete}lower ClusterSize on the others, and set `expected_nodes` to that size.")
+        format!(
+            "If it was retired, add a new node in its place. Or {delete}lower ClusterSize on the others, and set `expected_nodes` to that size."
+        )
     })
 }
 

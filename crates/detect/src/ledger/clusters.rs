@@ -35,7 +35,9 @@ impl Ledger {
         let content = Content::latest(self.open.get(key)?);
         let own = self.replaced_remedies.get(key).unwrap_or(&content.remedy).clone();
         let remedy = Some(self.remedy(key, own)).filter(|remedy| *remedy != content.remedy)?;
-        self.update(key, Content { remedy, ..content }, true, at)
+        // The usual remedy can wait: its issue may be about to close.
+        let is_urgent = self.replaced_remedies.contains_key(key);
+        self.update(key, Content { remedy, ..content }, is_urgent, at)
     }
 
     /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.

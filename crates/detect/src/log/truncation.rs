@@ -39,7 +39,7 @@ impl LogTruncation {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "First stop {node}, disable its automatic restart, and copy its data directory: its next start deletes the \
+                "Copy the data directory of {node} first, while it is stopped and cannot restart: its next start deletes the \
                  events. If you do not need them, start it until it stays up ({START}); it ends once more after the truncation."
             )
         });

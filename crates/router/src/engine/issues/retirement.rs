@@ -25,9 +25,11 @@ impl Issues {
     /// Retiring the cluster would also close Prometheus alerts, and the issues of logs and machines that are still monitored.
     pub(super) fn close_former_cluster(&mut self, cluster: &Resource) -> Effects {
         let is_polled = |kind: &Kind| {
-            kind.needs
-                .iter()
-                .any(|need| matches!(need, Need::Gossip | Need::Metric(_) | Need::Request(_) | Need::Checkpoint))
+            !kind.is_permanent
+                && kind
+                    .needs
+                    .iter()
+                    .any(|need| matches!(need, Need::Gossip | Need::Metric(_) | Need::Request(_) | Need::Checkpoint))
         };
         let retired = Signal::Retired { resource: cluster.clone(), why: NO_LONGER_MONITORED.to_owned() };
         self.call_detectors(None, |detector, findings| {

@@ -99,7 +99,7 @@ async fn all_advice_protects_the_last_copy_until_it_has_joined() {
     assert!(check.notes.concat().contains(&advice), "{check:?}");
 
     site.blue.start(3);
-    site.run(MINUTE).await;
+    site.run(5 * MINUTE).await;
     assert_eq!(open(&site, "node-fatal").await[0].remedy, usual);
     assert!(open(&site, "events-lost").await[0].remedy.starts_with("To restore the events"));
 }
@@ -174,4 +174,18 @@ async fn no_node_may_stop_next_to_one_in_a_crash_loop() {
     for (number, may_stop) in [(2, false), (3, true)] {
         assert_eq!(site.run_during(source.ok_to_stop(&site.blue.address(number))).await.is_ok(), may_stop);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_copy_stays_protected_at_a_new_address_and_its_issue_outlasts_a_move() {
+    let mut site = start(8, Style::Balancer).await;
+    play(&mut site, Change::VolumesLost).await;
+    site.blue.relocate(3, address(site.story.seed, 13).ip());
+    site.blue.diverge(3);
+    site.blue.start(3);
+    site.run(2 * MINUTE).await;
+    let remedy = open(&site, "cluster-consensus").await.remove(0).remedy;
+    assert!(remedy.starts_with(&format!("Stop {}", site.blue.address(3))), "{remedy}");
+    play(&mut site, Change::Migration { stops_former: false }).await;
+    assert_eq!(open(&site, "events-lost").await.len(), 1);
 }

@@ -35,46 +35,75 @@ pub(super) struct Identity<'a> {
     pub(super) members: &'a Members,
     /// The addresses that were added to the configuration, and have not led to the cluster yet.
     pub(super) added: &'a [Name],
+    /// The processes of another cluster that has run at the same time as the known one.
+    pub(super) strangers: &'a [Name],
 }
 
 impl Identity<'_> {
     pub(super) fn judge(self, responses: &[NodeGossip]) -> Verdict {
         let (mut known, others): (Vec<_>, Vec<_>) =
             Group::all(responses).into_iter().partition(|group| self.has_known_process(group));
-        let (restarted, mut others): (Vec<_>, Vec<_>) =
-            others.into_iter().partition(|group| self.has_restarted_voters(group) && !self.is_rival(group, &known));
+        let (restarted, mut others): (Vec<_>, Vec<_>) = others.into_iter().partition(|group| {
+            self.has_restarted_voters(group) && !self.is_stranger(group) && !self.is_rival(group, &known)
+        });
         known.extend(restarted);
         let mut verdict = Verdict { has_known_voters: !known.is_empty(), own: names(&known), ..Verdict::default() };
         others.retain(Group::is_cluster);
-        let chosen = others.iter().position(|group| self.is_configured(group, &verdict.own));
-        let is_edited = |index: &usize| self.is_new_in_file(&others[*index]);
-        if let Some(index) = chosen.filter(|index| verdict.has_known_voters || is_edited(index)) {
-            verdict.successor = names(&others[index..=index]);
+        if let Some(successor) = others.iter().find(|group| self.is_successor(group, &verdict)) {
+            verdict.successor = names(std::slice::from_ref(successor));
         } else if !verdict.has_known_voters {
-            let new_voters = chosen.or_else(|| others.iter().position(|group| self.has_known_replica(group)));
-            match new_voters {
+            match others.iter().position(|group| self.has_new_voters(group)) {
                 Some(index) => verdict.own = names(&[others.remove(index)]),
                 // These may be the first new pods, and cannot end the outage.
-                None => others.retain(Group::has_leader),
+                None => others.retain(|group| group.has_leader() || self.is_stranger(group)),
             }
         }
         verdict.foreign = names(&others);
         verdict
     }
 
-    /// Returns whether the configured addresses choose a group: none leads to the known voters, and most lead to it.
+    /// Returns whether a group is certainly another cluster, and all configured addresses lead to it.
+    fn is_successor(self, group: &Group<'_>, verdict: &Verdict) -> bool {
+        let is_other = verdict.has_known_voters || self.is_stranger(group) || self.is_new_in_file(group);
+        // A voter that was installed again without its cluster settings leads alone.
+        let is_former_voter = group.entries().all(|entry| self.members.voters().any(|voter| voter.is_at(entry)));
+        let is_reinstalled = verdict.has_known_voters && group.entries().count() == 1 && is_former_voter;
+        let (leading_there, others) = self.count_addresses(group);
+        is_other
+            && !is_reinstalled
+            && leading_there > 0
+            && others == 0
+            && !verdict.own.iter().any(|name| self.settings.lists(name))
+    }
+
+    /// Returns whether a group can be the known cluster with new voters: most addresses or a known replica lead to it.
     ///
-    /// A silent address counts for the known cluster, so that one reused address never ends an outage.
-    fn is_configured(self, group: &Group<'_>, own: &[Name]) -> bool {
+    /// Silent addresses count against it, so that one reused address never ends an outage.
+    fn has_new_voters(self, group: &Group<'_>) -> bool {
+        let (leading_there, others) = self.count_addresses(group);
+        !self.is_stranger(group) && (leading_there > others || self.has_known_replica(group))
+    }
+
+    /// Counts the configured addresses that lead to a group, and the others that have led to the known voters.
+    fn count_addresses(self, group: &Group<'_>) -> (usize, usize) {
         let configured = self.settings.nodes.iter().map(|node| &node.name);
         let (inside, outside): (Vec<&Name>, Vec<&Name>) = configured.partition(|name| group.responds_at(name));
         let is_replica = |name: &Name| self.members.polled_at(name).is_some_and(|member| member.is_read_only);
-        let against = outside.iter().filter(|name| !self.added.contains(name) && !is_replica(name)).count();
-        inside.len() > against && outside.iter().all(|name| !own.contains(name))
+        (inside.len(), outside.iter().filter(|name| !self.added.contains(name) && !is_replica(name)).count())
     }
 
+    /// Returns whether all configured addresses are new, and lead to a group that waits for no known voter.
     fn is_new_in_file(self, group: &Group<'_>) -> bool {
-        group.0.iter().all(|(name, _)| self.added.contains(name))
+        let is_awaited = |voter: &KnownMember| {
+            group.has_seed(voter) || group.entries().any(|entry| !entry.alive && voter.is_at(entry))
+        };
+        self.added.len() == self.settings.nodes.len()
+            && group.0.iter().all(|(name, _)| self.added.contains(name))
+            && !self.members.voters().any(is_awaited)
+    }
+
+    fn is_stranger(self, group: &Group<'_>) -> bool {
+        group.entries().any(|entry| self.strangers.contains(&entry.instance))
     }
 
     fn has_known_process(self, group: &Group<'_>) -> bool {
@@ -83,13 +112,14 @@ impl Identity<'_> {
             && group.entries().any(|entry| self.members.voters().any(|voter| voter.runs(entry)))
     }
 
-    /// Returns whether new processes are the known voters: one continues its log, or two have their addresses.
+    /// Returns whether new processes are the known voters: one continues its log, or they list two of their addresses.
     fn has_restarted_voters(self, group: &Group<'_>) -> bool {
         let voters = || self.members.voters().filter(|voter| voter.last_seen.is_some());
-        let listed = voters().filter(|voter| group.entries().any(|entry| voter.is_at(entry))).count();
+        let listed =
+            voters().filter(|voter| group.has_seed(voter) || group.entries().any(|entry| voter.is_at(entry))).count();
         // Behind forwarded ports, different clusters can advertise the same addresses.
         let has_addresses = listed >= voters().count().clamp(1, 2) && !self.is_new_in_file(group);
-        group.live_voters().next().is_some() && (has_addresses || voters().any(|voter| self.continues(voter, group)))
+        group.is_cluster() && (has_addresses || voters().any(|voter| self.continues(voter, group)))
     }
 
     fn has_known_replica(self, group: &Group<'_>) -> bool {
@@ -144,6 +174,10 @@ impl<'a> Group<'a> {
 
     fn has_leader(&self) -> bool {
         self.entries().any(GossipMember::is_live_leader)
+    }
+
+    fn has_seed(&self, member: &KnownMember) -> bool {
+        self.0.iter().any(|(_, gossip)| member.is_seed_in(gossip))
     }
 
     fn responds_at(&self, name: &Name) -> bool {

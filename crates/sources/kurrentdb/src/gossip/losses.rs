@@ -12,7 +12,7 @@ use tidegate_event::{ClusterChange, ClusterState, EventLoss, Name};
 use super::entries::Entries;
 use super::members::{KnownMember, Members};
 use super::response::GossipMember;
-use super::{NodeGossip, successes};
+use super::{NODE_LIMIT, NodeGossip, successes};
 use crate::address::Address;
 
 /// The number of epochs remembered. A frozen leader reports its old one when it continues.
@@ -28,7 +28,7 @@ pub(super) struct Losses {
     /// The IDs of the leaders' epochs, oldest first.
     epochs: Vec<Name>,
     committed: Option<Committed>,
-    /// A sign that the next round with a leader confirms or refutes.
+    /// A sign that the next round confirms or refutes.
     suspected: Option<EventLoss>,
     confirmed: Vec<EventLoss>,
 }
@@ -43,6 +43,8 @@ struct Committed {
     process: Name,
     /// The members at that time. They may be replaced before the next leader is elected.
     holders: Vec<Holder>,
+    /// The addresses of the former members.
+    removed: Vec<Address>,
 }
 
 #[derive(Debug, Hash, Serialize, Deserialize)]
@@ -72,29 +74,25 @@ struct Leader<'a> {
 
 impl Hash for Committed {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (self.position, self.seen_at / TIME_STEP, &self.process, &self.holders).hash(hasher);
+        (self.position, self.seen_at / TIME_STEP, &self.process, &self.holders, &self.removed).hash(hasher);
     }
 }
 
 impl Losses {
     /// Processes a round, and adds the losses to its state.
     pub(super) fn observe(&mut self, round: Evidence<'_>, state: &mut ClusterState) {
-        if let Some(leader) = round.leader(state) {
-            match self.suspected.take().filter(|loss| !self.refutes(loss, &leader, round)) {
-                Some(loss) => {
-                    add(&mut self.confirmed, loss, LOSS_LIMIT);
-                    state.changes.push(ClusterChange::EventsLost);
-                }
-                None => self.suspected = self.find_sign(&leader, round, state),
-            }
-            if self.suspected.is_none() {
-                self.follow(&leader, round);
-            }
-            for loss in self.confirmed.iter_mut().chain(&mut self.suspected) {
-                let has_none =
-                    |entry: &GossipMember| leader.leads(entry) || entry.written.is_some_and(|end| end <= loss.from);
-                loss.copies.retain(|name| !round.running(name).is_some_and(has_none));
-            }
+        let leader = round.leader(state);
+        match (self.suspected.take(), &leader) {
+            (Some(loss), Some(leader)) if !self.refutes(&loss, leader, round) => self.confirm(loss, state),
+            (Some(loss), None) if round.has_witness(&loss) => self.confirm(loss, state),
+            (suspected, None) => self.suspected = suspected,
+            (_, Some(leader)) => self.suspected = self.find_sign(leader, round, state),
+        }
+        if let Some(leader) = leader.as_ref().filter(|_| self.suspected.is_none()) {
+            self.follow(leader, round);
+        }
+        for loss in self.confirmed.iter_mut().chain(&mut self.suspected) {
+            round.update_copies(loss, leader.as_ref(), state);
         }
         state.losses = self.confirmed.iter().chain(&self.suspected).cloned().collect();
     }
@@ -102,6 +100,17 @@ impl Losses {
     /// Returns whether the next round must follow within seconds.
     pub(super) fn awaits_confirmation(&self) -> bool {
         self.suspected.is_some()
+    }
+
+    /// Keeps only the confirmed losses, for the move to another cluster.
+    pub(super) fn without_positions(self) -> Self {
+        Self { confirmed: self.confirmed, ..Self::default() }
+    }
+
+    fn confirm(&mut self, loss: EventLoss, state: &mut ClusterState) {
+        self.committed.iter_mut().for_each(|committed| committed.position = loss.from);
+        add(&mut self.confirmed, loss, LOSS_LIMIT);
+        state.changes.push(ClusterChange::EventsLost);
     }
 
     fn find_sign(&self, leader: &Leader<'_>, round: Evidence<'_>, state: &ClusterState) -> Option<EventLoss> {
@@ -112,10 +121,11 @@ impl Losses {
         // A single configured address can lead to any node.
         let has_names = state.setup.configured.len() > 1;
         let is_known = |voter: &KnownMember| {
-            committed
-                .holders
-                .iter()
-                .any(|holder| holder.address == voter.address || (has_names && holder.name == voter.name()))
+            committed.removed.contains(&voter.address)
+                || committed
+                    .holders
+                    .iter()
+                    .any(|holder| holder.address == voter.address || (has_names && holder.name == voter.name()))
         };
         let copies =
             committed.holders.iter().filter(|holder| holder.stopped_at.is_none_or(|end| end >= leader.epoch_start));
@@ -124,7 +134,11 @@ impl Losses {
         (loss.from, loss.to) = (leader.epoch_start, committed.position);
         loss.last_seen_at = DateTime::from_timestamp(committed.seen_at, 0)?;
         loss.may_be_migration = !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
-        loss.copies = copies.map(|holder| holder.name.clone()).collect();
+        // A pod that has replaced a holder may have its volume.
+        let names =
+            copies.flat_map(|holder| [&holder.name, state.node(&holder.name).map_or(&holder.name, |node| &node.name)]);
+        loss.copies = names.cloned().collect();
+        loss.copies.dedup();
         Some(loss)
     }
 
@@ -153,6 +167,7 @@ impl Losses {
             seen_at: round.at.timestamp(),
             process: leader.entry.instance.clone(),
             holders: round.members.iter().map(holder).collect(),
+            removed: round.members.removed().to_vec(),
         });
     }
 }
@@ -166,6 +181,27 @@ impl<'a> Evidence<'a> {
         let leader = Leader { name, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
         let voters = self.live_voters().count().min(state.size.at_most.unwrap_or(usize::MAX));
         (self.live_voters().filter(|entry| leader.leads(entry)).count() > voters / 2).then_some(leader)
+    }
+
+    /// Returns whether a node other than its leader reports the epoch of a loss as its own.
+    fn has_witness(self, loss: &EventLoss) -> bool {
+        let others = self.responses.iter().filter(|(name, _)| *name != loss.leader).flat_map(|(_, gossip)| gossip);
+        others.filter_map(|view| view.own_member()?.epoch.as_ref()).any(|epoch| epoch.id == *loss.epoch)
+    }
+
+    /// Adds the nodes that have replaced a copy, and removes those that follow the leader or have none of the events.
+    fn update_copies(self, loss: &mut EventLoss, leader: Option<&Leader<'_>>, state: &ClusterState) {
+        for change in &state.changes {
+            if let ClusterChange::Replaced { node, by } = change
+                && loss.copies.contains(node)
+                && !loss.copies.contains(by)
+            {
+                add(&mut loss.copies, by.clone(), NODE_LIMIT);
+            }
+        }
+        let Some(leader) = leader else { return };
+        let has_none = |entry: &GossipMember| leader.leads(entry) || entry.written.is_some_and(|end| end <= loss.from);
+        loss.copies.retain(|name| !self.running(name).is_some_and(has_none));
     }
 
     /// Returns the entry of the member with this name, if it is alive.

@@ -41,6 +41,8 @@ pub(super) struct Majority {
 struct Term {
     leader: Name,
     voters: usize,
+    /// Whether the leader began with an empty log, so that it is no survivor.
+    is_new_database: bool,
     /// In seconds.
     since: f64,
     /// The commit position once no other voter could have acknowledged a write.
@@ -82,7 +84,8 @@ impl Majority {
         let Some(leader) = leaders.next().filter(|_| leaders.next().is_none()) else { return };
         let voters = live_voters(entries).filter(|entry| entry.is_settled()).count();
         let last = last.filter(|term| term.leader == leader.instance && term.voters == voters);
-        let new = || Term { leader: leader.instance.clone(), voters, since: now, position: None };
+        let is_new_database = leader.epoch.as_ref().is_some_and(|epoch| epoch.position == 0);
+        let new = || Term { leader: leader.instance.clone(), voters, is_new_database, since: now, position: None };
         let term = self.term.insert(last.unwrap_or_else(new));
         if now - term.since >= LAST_ACKNOWLEDGEMENT {
             term.position = term.position.or(leader.indexed);
@@ -103,7 +106,7 @@ impl Majority {
     pub(super) fn lone_leader(&mut self, state: &ClusterState) -> Option<Name> {
         let has_others = state.size.voters > 1 || state.voters().count() > 1;
         if let Some((leader, term)) = state.leader().zip(self.term.as_ref()) {
-            if has_others && self.at_most == Some(1) {
+            if has_others && self.at_most == Some(1) && !term.is_new_database {
                 self.saved.lone_leader = Some(LoneLeader { node: leader.name.clone(), process: term.leader.clone() });
             } else if !has_others || term.voters > 1 {
                 self.saved.lone_leader = None;

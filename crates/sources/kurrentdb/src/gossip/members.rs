@@ -126,6 +126,10 @@ impl Members {
         self.iter().find(|member| member.address == *address)
     }
 
+    pub(super) fn removed(&self) -> &[Address] {
+        &self.removed
+    }
+
     /// Returns whether a current or former member has had this address.
     pub(super) fn has_address(&self, address: &Address) -> bool {
         self.removed.contains(address) || self.iter().any(|member| member.has_address(address))
@@ -284,9 +288,7 @@ impl Members {
     /// Removes the dead voters that these views list neither as members nor as seeds. A lasting name may still return.
     pub(super) fn remove_unlisted(&mut self, views: &[&Gossip], turnover: &mut Turnover) {
         let is_listed = |voter: &KnownMember| {
-            let mut seeds = views.iter().flat_map(|view| &view.seeds).flat_map(|seed| &seed.address);
-            seeds.any(|seed| voter.has_address(seed))
-                || views.iter().flat_map(|view| &view.members).any(|entry| voter.is_at(entry))
+            views.iter().any(|view| voter.is_seed_in(view) || view.members.iter().any(|entry| voter.is_at(entry)))
         };
         while let Some(voter) =
             self.last_died(|member| !member.is_read_only && member.alias().is_none() && !is_listed(member))

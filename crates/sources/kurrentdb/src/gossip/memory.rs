@@ -26,6 +26,7 @@ pub(super) struct Memory {
     pub(super) configured: Vec<Name>,
     /// `None` in the cursor of an earlier release.
     pub(super) added: Option<Vec<Name>>,
+    pub(super) strangers: Vec<Name>,
     pub(super) moved: Option<Move>,
     pub(super) majority: MajorityMemory,
     pub(super) losses: Losses,
@@ -41,6 +42,7 @@ pub(super) struct Memory {
 pub(super) struct Snapshot<'a> {
     pub(super) configured: Vec<Name>,
     pub(super) added: &'a [Name],
+    pub(super) strangers: &'a [Name],
     pub(super) moved: Option<&'a Move>,
     pub(super) majority: &'a MajorityMemory,
     pub(super) losses: &'a Losses,

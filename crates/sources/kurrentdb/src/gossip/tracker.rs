@@ -44,6 +44,8 @@ pub(crate) struct ClusterTracker {
     pub(super) screening: Screening,
     /// The addresses that were added to the configuration, and have not led to the cluster yet.
     added: Vec<Name>,
+    /// The processes of the last other cluster that has responded next to this one.
+    strangers: Vec<Name>,
     moved: Option<Move>,
     /// Whether the gossip required credentials in the last round with a response.
     pub(super) needs_credentials: bool,
@@ -95,6 +97,7 @@ impl ClusterTracker {
             majority: Majority::new(memory.majority),
             screening: Screening::default(),
             added: memory.added.unwrap_or_default(),
+            strangers: memory.strangers,
             moved: memory.moved,
             losses: memory.losses,
             needs_credentials: memory.needs_credentials,
@@ -115,6 +118,7 @@ impl ClusterTracker {
         let snapshot = Snapshot {
             configured,
             added: &self.added,
+            strangers: &self.strangers,
             moved: self.moved.as_ref(),
             majority: &self.majority.saved,
             losses: &self.losses,

@@ -35,6 +35,10 @@ impl KnownMember {
         self.address == entry.client || entry.internal.as_ref() == Some(&self.address)
     }
 
+    pub(in crate::gossip) fn is_seed_in(&self, view: &Gossip) -> bool {
+        view.seeds.iter().flat_map(|seed| &seed.address).any(|seed| self.has_address(seed))
+    }
+
     /// Returns whether the epoch of an entry begins shortly after the member's last event.
     pub(in crate::gossip) fn is_continued_by(&self, entry: &GossipMember) -> bool {
         let distance = || {

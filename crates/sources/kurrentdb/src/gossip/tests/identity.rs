@@ -154,3 +154,15 @@ fn cluster_without_a_leader_never_becomes_the_known_one() {
     let _ = foreign(&mut pipeline, looking());
     assert_eq!(foreign(&mut pipeline, responses(&MIXED)), [NODE2], "not at the start either");
 }
+
+#[test]
+fn most_addresses_do_not_turn_another_cluster_into_the_known_one() {
+    let mut pipeline = listing(&[NODE1, NODE2, NODE3]);
+    pipeline.track(responses(&HEALTHY));
+    for first in ["healthy-3.node1", "-", "healthy-3.node1"] {
+        for _ in 0..9 {
+            let round = responses(&[first, "wrong-cluster.node2", "wrong-cluster.node2"]);
+            assert_eq!(foreign(&mut pipeline, round), [NODE2, NODE3]);
+        }
+    }
+}

@@ -63,3 +63,14 @@ fn a_leader_counts_only_with_its_majority_and_its_own_response() {
     followers.retain(|(_, gossip)| !gossip.iter().filter_map(Gossip::own_member).any(GossipMember::is_live_leader));
     assert_eq!(losses(vec![followers; 3]), []);
 }
+
+#[test]
+fn a_follower_confirms_the_sign_if_its_leader_has_ended() {
+    let sign = round("c", 0, 0, |_| true);
+    let mut outage = sign.clone();
+    for entry in outage.iter_mut().flat_map(|(_, gossip)| gossip).flat_map(|gossip| &mut gossip.members) {
+        "Unknown".clone_into(&mut entry.state);
+    }
+    assert_eq!(losses([sign.clone(), outage.clone()]), [(0, 500)]);
+    assert_eq!(losses([sign.clone(), outage, sign.clone(), sign]), [(0, 500)]);
+}

@@ -14,7 +14,7 @@ use crate::gossip::entries::{self, merge_superseded};
 use crate::gossip::identity::{Group, Identity, Verdict};
 use crate::gossip::members::{KnownMember, Members, Standby, Turnover};
 use crate::gossip::response::Gossip;
-use crate::gossip::{NodeGossip, successes};
+use crate::gossip::{NODE_LIMIT, NodeGossip, successes};
 
 /// The regular intervals for which the configured addresses must lead to another cluster. Rounds are not exactly on time.
 const LASTING: f64 = 1.9;
@@ -48,9 +48,11 @@ impl ClusterTracker {
     pub(in crate::gossip) fn judge(&self, responses: &[NodeGossip]) -> Verdict {
         let settings = &*self.settings;
         if self.members.is_known() {
-            return Identity { settings, members: &self.members, added: &self.added }.judge(responses);
+            return Identity { settings, members: &self.members, added: &self.added, strangers: &self.strangers }
+                .judge(responses);
         }
-        let verdict = Identity { settings, members: &likeliest_members(responses), added: &[] }.judge(responses);
+        let verdict =
+            Identity { settings, members: &likeliest_members(responses), added: &[], strangers: &[] }.judge(responses);
         Verdict { successor: Vec::new(), ..verdict }
     }
 
@@ -60,11 +62,12 @@ impl ClusterTracker {
             merge_superseded(gossip, &self.members);
         }
         let mut verdict = self.judge(responses);
-        if self.follow(&verdict.successor, now) {
+        if self.follow(&verdict, now) {
             responses.retain(|(name, _)| self.settings.lists(name));
             verdict = self.judge(responses);
         }
         self.added.retain(|name| !verdict.own.contains(name));
+        self.remember_strangers(&verdict, responses);
         for (name, response) in responses {
             // An address that is no node must not add a stranger to the members.
             let is_stranger =
@@ -80,8 +83,20 @@ impl ClusterTracker {
         self.screening.own = verdict.own;
     }
 
-    /// Forgets the cluster if the addresses that lead to its `successor` are new, or have done so for long enough.
-    fn follow(&mut self, successor: &[Name], now: DateTime<Utc>) -> bool {
+    /// Records the processes of a cluster that has its own leader while the known one has a leader too.
+    fn remember_strangers(&mut self, verdict: &Verdict, responses: &[NodeGossip]) {
+        let led = |names: &[Name]| -> Vec<&Gossip> {
+            let views = responses.iter().filter(|(name, _)| names.contains(name)).flat_map(|(_, gossip)| gossip);
+            views.filter(|view| view.follows_leader()).collect()
+        };
+        if let Some(other) = led(&verdict.foreign).first().filter(|_| !led(&verdict.own).is_empty()) {
+            self.strangers = other.members.iter().take(NODE_LIMIT).map(|entry| entry.instance.clone()).collect();
+        }
+    }
+
+    /// Forgets the cluster for its successor. That waits while the known voters respond, unless the addresses were edited.
+    fn follow(&mut self, verdict: &Verdict, now: DateTime<Utc>) -> bool {
+        let successor = &verdict.successor;
         if successor.is_empty() {
             self.screening.elsewhere_since = None;
             return false;
@@ -89,11 +104,12 @@ impl ClusterTracker {
         let since = *self.screening.elsewhere_since.get_or_insert(now);
         let interval = self.settings.intervals.real(self.settings.intervals.regular);
         let is_edit = successor.iter().any(|name| self.added.contains(name));
-        if !is_edit && (now - since).as_seconds_f64() < LASTING * interval.as_secs_f64() {
+        if !is_edit && verdict.has_known_voters && (now - since).as_seconds_f64() < LASTING * interval.as_secs_f64() {
             return false;
         }
         let former = std::mem::replace(self, Self::new(Arc::clone(&self.settings), None));
         self.size.configured = former.size.configured;
+        self.losses = former.losses.without_positions();
         let former_voters = former.members.voters().map(|voter| voter.address.name()).collect();
         self.moved = (!is_edit).then_some(Move { at: now.timestamp(), former_voters });
         let names = former
@@ -148,7 +164,9 @@ fn reject(response: &mut Result<Gossip, ViewError>) {
     let leader = gossip.members.iter().find(|member| member.is_live_leader());
     let members: Vec<String> = gossip.members.iter().take(9).map(|member| member.client.to_string()).collect();
     let leader = leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader {}", leader.client));
-    let message =
-        format!("its members are {} with {leader}, none of them known to the other nodes", members.join(", "));
+    let message = format!(
+        "its members are {} with {leader}, which tidegate does not recognise as this cluster",
+        members.join(", ")
+    );
     *response = Err(ViewError { kind: ViewErrorKind::ForeignCluster, message });
 }

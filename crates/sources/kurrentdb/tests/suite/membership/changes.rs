@@ -76,3 +76,27 @@ async fn removed_hides_no_new_process_until_it_is_set_again() {
     scene.reopen(|source| source.with_removed([&name])).await;
     assert_eq!(scene.round().await.nodes.len(), 3);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_reinstalled_voter_does_not_replace_its_running_cluster() {
+    let mut scene = Scene::start("LFF").await;
+    scene.round().await;
+    scene.set("fLF");
+    scene.reassign(0);
+    for _ in 0..5 {
+        let state = scene.round_after(seconds(30)).await;
+        assert_eq!((scene.presence(&state, 1), &state.lone_leader), (Some(Presence::Up), &None));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_is_no_move_if_an_address_stays_or_the_new_nodes_wait_for_a_known_one() {
+    for (nodes, layout) in [(2..5, "---LF"), (3..5, "--sLF")] {
+        let mut scene = Scene::start("LFF--").await;
+        scene.round().await;
+        scene.set(layout);
+        scene.configure(nodes, |source| source).await;
+        let state = scene.round().await;
+        assert!(state.leader().is_some() && !state.changes.contains(&ClusterChange::Moved), "{layout}");
+    }
+}
