@@ -49,7 +49,9 @@ impl Edits {
         let silent = if state.nodes.iter().all(NodeState::is_alive) { &setup.silent[..] } else { &[] };
         // The issue about an address that leads elsewhere already explains why its node is not polled.
         let is_explained = setup.foreign.iter().any(has_issue);
-        let unpolled = voters(state, |node| node.presence == Presence::NotPolled && !is_explained);
+        let has_unpolled = !is_explained && state.voters().any(|node| node.presence == Presence::NotPolled);
+        // This includes the node that a load balancer has chosen for this round.
+        let unlisted = voters(state, |node| node.is_alive() && !setup.configured.contains(&node.name));
         if !setup.outdated.is_empty() {
             self.causes.push(format!("The cluster no longer has a node at {}.", list(&setup.outdated)));
         }
@@ -60,17 +62,17 @@ impl Edits {
             self.causes
                 .push(format!("Cannot read {}, so tidegate depends on the nodes that it remembers.", list(silent)));
         }
-        if !unpolled.is_empty() {
-            self.causes.push(format!("{} in the cluster without being measured.", with_verb(&unpolled, "vote")));
+        if has_unpolled && !unlisted.is_empty() {
+            self.causes
+                .push(format!("{} in the cluster without being listed in `nodes`.", with_verb(&unlisted, "vote")));
+            self.causes.push("tidegate does not measure such a node.".to_owned());
         }
         let deleted = [&setup.outdated[..], &foreign, silent].concat();
-        let is_unlisted = |node: &NodeState| node.is_alive() && !setup.configured.contains(&node.name);
-        let added = if deleted.is_empty() { unpolled } else { voters(state, is_unlisted) };
         if !deleted.is_empty() {
             self.steps.push(format!("delete {} from `nodes`", urls(&deleted, state)));
         }
-        if !added.is_empty() {
-            self.steps.push(format!("add {} to `nodes`", urls(&added, state)));
+        if !unlisted.is_empty() && (has_unpolled || !deleted.is_empty()) {
+            self.steps.push(format!("add {} to `nodes`", urls(&unlisted, state)));
         }
     }
 }

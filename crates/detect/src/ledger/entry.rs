@@ -2,6 +2,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{Kind, saved};
 use tidegate_event::{IssueEvent, IssueState, Origin, Severity, Stability, time};
 
+use crate::consensus::SetupWarning;
 use crate::kinds::title;
 use crate::ledger::content::{self, Content};
 
@@ -129,7 +130,10 @@ impl Entry {
         let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
         let old = self.last.summary.chars().filter(|letter| letter.is_alphabetic());
         let new = pending.summary.chars().filter(|letter| letter.is_alphabetic());
-        !old.eq(new)
+        // The remedy of a setup warning is an exact edit.
+        let has_other_edit = pending.remedy != self.last.remedy
+            && SetupWarning::is_issue(self.last.key.kind(), self.last.key.resource());
+        !old.eq(new) || has_other_edit
     }
 
     pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {

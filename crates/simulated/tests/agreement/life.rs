@@ -29,6 +29,7 @@ pub(crate) async fn play(story: &Story, prints_answers: bool) -> Judgement {
             site.agent.stop().await;
         }
         site.apply(*change).await;
+        site.note_move();
         site.agent.start();
         site.run(change.time_to_notice()).await;
     }

@@ -17,6 +17,7 @@ pub(super) async fn follow(site: &mut Site, before: &Picture, result: &mut Judge
         return;
     }
     let (mut file, voters) = (site.file.clone(), site.voters());
+    let is_size_right = file.expected_nodes == Some(voters.len());
     let mut restarts = false;
     for clause in followed.iter().flat_map(|(_, texts)| texts.remedy.split(". ")).flat_map(|text| text.split(", ")) {
         if clause.contains("from `nodes`") {
@@ -24,9 +25,10 @@ pub(super) async fn follow(site: &mut Site, before: &Picture, result: &mut Judge
         } else if clause.contains("to `nodes`") {
             file.nodes.extend(hosts_in(clause));
         } else if let Some((_, value)) = clause.split_once("`expected_nodes` to ") {
-            file.expected_nodes = Some(value.trim_end_matches('.').parse().unwrap_or(voters.len()));
+            let size = value.trim_end_matches('.').parse().ok().filter(|_| !is_size_right);
+            file.expected_nodes = Some(size.unwrap_or(voters.len()));
         }
-        restarts |= clause.contains("lower ClusterSize");
+        restarts |= clause.contains("lower ClusterSize") || (is_size_right && clause.contains("correct ClusterSize"));
     }
     if restarts {
         site.restart_with_size(&voters, voters.len()).await;

@@ -20,7 +20,7 @@ struct Truth<'a> {
 impl<'a> Truth<'a> {
     fn new(site: &'a Site) -> Self {
         let machines = || site.file.nodes.iter().map(|host| site.machine_at(*host));
-        let is_green = machines().all(|machine| machine > GREEN);
+        let is_green = site.is_green;
         let base = if is_green { GREEN } else { 0 };
         Self {
             site,
@@ -64,6 +64,9 @@ impl<'a> Truth<'a> {
             Problem::Node(machine) if self.is_left_behind(*machine) => Some("a replica that is left behind"),
             Problem::Node(machine) if *machine > GREEN && !self.is_green => Some("a dead node whose address is reused"),
             Problem::File if self.is_file_outdated() => Some("why the configuration is outdated"),
+            Problem::File if !self.site.story.reads_size && self.site.retired.len() == 2 => {
+                Some("that its processes have voted with two more")
+            }
             Problem::Doubt if !self.site.retired.is_empty() => Some("voters that have left, while no size is known"),
             _ => None,
         }

@@ -43,6 +43,8 @@ pub(super) struct Site {
     pub(super) retired: BTreeSet<Host>,
     /// The address that the first node of the second cluster has taken over.
     pub(super) reused: Option<Host>,
+    /// Whether the configured addresses have last all led to the second cluster.
+    pub(super) is_green: bool,
     names: Arc<Mutex<Names>>,
     _nodes: [Nodes; 2],
 }
@@ -75,6 +77,7 @@ impl Site {
             members: nodes.map(|node| (node, NAMES + node)).collect(),
             retired: BTreeSet::new(),
             reused: None,
+            is_green: false,
             _nodes: [blue_nodes, green_nodes],
             blue,
             green,
@@ -111,6 +114,11 @@ impl Site {
             self.agent.reload(file.source(self.story.seed, self.clock)).await;
             self.file = file;
         }
+    }
+
+    /// Records the cluster to which all configured addresses lead, if there is one.
+    pub(super) fn note_move(&mut self) {
+        self.is_green ^= self.file.nodes.iter().all(|host| (self.machine_at(*host) > GREEN) != self.is_green);
     }
 
     pub(super) fn cluster_of(&self, machine: Host) -> &Cluster {

@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{ClusterChange, ClusterState, EventLoss, Name};
+use tidegate_event::{ClusterChange, ClusterState, EventLoss, Name, NodeState};
 
 use super::entries::Entries;
 use super::members::{KnownMember, Members};
@@ -192,11 +192,15 @@ impl<'a> Evidence<'a> {
     /// Adds the nodes that have replaced a copy, and removes those that follow the leader or have none of the events.
     fn update_copies(self, loss: &mut EventLoss, leader: Option<&Leader<'_>>, state: &ClusterState) {
         for change in &state.changes {
-            if let ClusterChange::Replaced { node, by } = change
-                && loss.copies.contains(node)
-                && !loss.copies.contains(by)
-            {
-                add(&mut loss.copies, by.clone(), NODE_LIMIT);
+            let is_successor = |member: &&NodeState| match change {
+                ClusterChange::Replaced { node, by } => loss.copies.contains(node) && member.name == *by,
+                // Its new pod may have ended before it counted as the replacement.
+                ClusterChange::Left(node) => loss.copies.contains(node) && member.is_down(),
+                _ => false,
+            };
+            let successors = state.nodes.iter().filter(is_successor).map(|member| member.name.clone());
+            for name in successors.filter(|name| !loss.copies.contains(name)).collect::<Vec<_>>() {
+                add(&mut loss.copies, name, NODE_LIMIT);
             }
         }
         let Some(leader) = leader else { return };

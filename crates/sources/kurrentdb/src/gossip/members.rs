@@ -204,10 +204,11 @@ impl Members {
         }
     }
 
-    /// Replaces or removes the dead voters beyond `size`.
+    /// Replaces or removes the dead voters beyond `size`. `views`: those that have a leader.
     pub(super) fn remove_excess_voters(
         &mut self,
         size: usize,
+        views: &[&Gossip],
         now: i64,
         settings: &GossipSettings,
         turnover: &mut Turnover,
@@ -234,8 +235,12 @@ impl Members {
             if has_old_voters && has_just_joined && dead().all(is_long_dead) {
                 return;
             }
-            // Two different lasting names are two different nodes.
-            let former = dead().max_by_key(|member| (!(has_alias && member.alias().is_some()), member.dead_since));
+            // Two different lasting names are two different nodes. New voters still expect the ones that they have as seeds.
+            let is_expected =
+                |member: &KnownMember| !has_old_voters && views.iter().any(|view| member.is_seed_in(view));
+            let former = dead().max_by_key(|member| {
+                (!(has_alias && member.alias().is_some()), !is_expected(member), member.dead_since)
+            });
             let Some(former) = former.map(|member| member.address.clone()) else { return };
             self.replace(&former, &new.address.clone(), turnover);
         }

@@ -263,6 +263,8 @@ impl SizeTracker {
         steady.healthy_rounds = if is_healthy { steady.healthy_rounds.saturating_add(1) } else { 0 };
         steady.led_since = (leader.presence == Presence::Up).then(|| steady.led_since.unwrap_or(now));
         if steady.rounds < ROUNDS_TO_LEARN {
+            // After an edit, these voters have already proved their number.
+            self.learn_excess(state, state.size.of_processes >= Some(live));
             return;
         }
         // The leader keeps a node beyond the cluster's size in this state.

@@ -221,7 +221,7 @@ impl ClusterTracker {
         self.members.remove_found_dead(limit, turnover);
         // Without a leader, the views are too incomplete to remove a known member.
         if !led.is_empty() {
-            self.members.remove_excess_voters(limit, seen.steady.timestamp(), &self.settings, turnover);
+            self.members.remove_excess_voters(limit, &led, seen.steady.timestamp(), &self.settings, turnover);
             if has_only_new_voters {
                 self.members.remove_unlisted(&led, turnover);
             }
