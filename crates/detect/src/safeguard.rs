@@ -14,9 +14,9 @@ pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
     before.lone_leader != after.lone_leader || before.last_copies() != after.last_copies()
 }
 
-/// Returns the advice about the current members and the dead seeds; `None` if all may start.
+/// Returns the advice about the members, the dead seeds and the outdated addresses; `None` if all may start.
 pub fn for_members(state: &ClusterState) -> Option<String> {
-    for_nodes(state, state.nodes.iter().map(|node| &node.name).chain(&state.size.suspects))
+    for_nodes(state, state.nodes.iter().map(|node| &node.name).chain(&state.size.suspects).chain(&state.setup.outdated))
         .or_else(|| state.lone_leader.as_ref().map(keep_stopped))
 }
 
@@ -47,16 +47,12 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String
         (_, Some(_), _) => for_nodes(state, node_names(issue)),
         (ClusterConsensus::KIND, _, None) => for_members(state),
         (ClusterConsensus::UNAVAILABLE, ..) => {
-            let first = match &state.lone_leader {
-                Some(leader) => {
-                    format!("Check the server and the disk of {leader}, and start only that node: {STATUS}.")
-                }
-                None => {
-                    let advice = for_nodes(state, node_names(issue))?;
-                    return Some(format!("{advice} To end the outage, check only the other nodes: {STATUS}."));
-                }
+            let Some(leader) = &state.lone_leader else {
+                let advice = for_nodes(state, node_names(issue))?;
+                return Some(format!("{advice} To end the outage, check only the other nodes: {STATUS}."));
             };
-            Some(format!("{first} {}", for_members(state)?))
+            let advice = for_members(state)?;
+            Some(format!("Check the server and the disk of {leader}, and start only that node: {STATUS}. {advice}"))
         }
         _ => None,
     }

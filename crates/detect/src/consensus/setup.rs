@@ -105,7 +105,7 @@ fn differences(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails>
         (format!("The configured addresses of {cluster} differ from its nodes"), alternative)
     };
     let steps = steps.join(", ");
-    let remedy = match safeguard::for_nodes(state, &state.setup.outdated).or_else(|| safeguard::for_members(state)) {
+    let remedy = match safeguard::for_members(state) {
         Some(advice) => format!("{advice} If the cluster is to stay as it is, {steps}, and reload."),
         None => format!("{}, and reload.{alternative}", capitalized(&steps)),
     };

@@ -38,24 +38,24 @@ const SETTLING: Duration = Duration::from_secs(30);
 
 #[test]
 fn all_surfaces_agree_with_the_cluster() {
-    check_seeds(Plan::new, play);
+    check_seeds(Plan::new, &play);
 }
 
 #[test]
 fn the_agent_agrees_with_a_fresh_one_after_changes_of_the_cluster() {
-    check_seeds(life::Story::new, life::play);
+    check_seeds(life::Story::new, &life::play);
 }
 
-fn check_seeds<P: Debug>(plan: fn(u32) -> P, play: impl AsyncFn(&P, bool) -> Judgement) {
+fn check_seeds<P: Debug>(new_plan: fn(u32) -> P, judge: &impl AsyncFn(&P, bool) -> Judgement) {
     let range = std::env::var("SEEDS").unwrap_or_else(|_| "0..30".to_owned());
     let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
     let seeds = first.parse::<u32>().expect("a number")..end.parse().expect("a number");
     let mut totals: BTreeMap<String, usize> = BTreeMap::new();
     let mut wrong = Vec::new();
     for seed in seeds.clone() {
-        let plan = plan(seed);
+        let plan = new_plan(seed);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-        let Judgement { errors, remarks } = runtime.expect("a runtime").block_on(play(&plan, seeds.len() == 1));
+        let Judgement { errors, remarks } = runtime.expect("a runtime").block_on(judge(&plan, seeds.len() == 1));
         if !errors.is_empty() {
             println!("{plan:?}\n  {errors:?}");
             wrong.push(seed);

@@ -25,8 +25,8 @@ pub(super) async fn follow(site: &mut Site, before: &Picture, result: &mut Judge
         } else if clause.contains("to `nodes`") {
             file.nodes.extend(hosts_in(clause));
         } else if let Some((_, value)) = clause.split_once("`expected_nodes` to ") {
-            let size = value.trim_end_matches('.').parse().ok().filter(|_| !is_size_right);
-            file.expected_nodes = Some(size.unwrap_or(voters.len()));
+            let advised = value.trim_end_matches('.').parse().ok().filter(|_| !is_size_right);
+            file.expected_nodes = Some(advised.unwrap_or(voters.len()));
         }
         restarts |= clause.contains("lower ClusterSize") || (is_size_right && clause.contains("correct ClusterSize"));
     }

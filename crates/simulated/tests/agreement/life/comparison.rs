@@ -123,9 +123,9 @@ pub(super) fn judge(site: &Site, first: &Picture, fresh: &Picture) -> Judgement 
     let mut result = Judgement::default();
     result.errors.extend(truth.errors(first).into_iter().map(str::to_owned));
     if site.blue.lost_bytes() > 0 {
-        let size = if site.blue.lost_bytes() < 4_096 { "the last second" } else { "more than a second" };
+        let extent = if site.blue.lost_bytes() < 4_096 { "the last second" } else { "more than a second" };
         let outcome = if first.has(&Problem::EventsLost) { "found" } else { "not found" };
-        result.remarks.insert(format!("a loss of {size} is {outcome}"));
+        result.remarks.insert(format!("a loss of {extent} is {outcome}"));
     }
     let mut differ = |memory: Option<&str>, difference: String| match memory {
         Some(memory) => result.remarks.insert(format!("only the first agent remembers {memory}")),

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use tidegate_base::Clock;
 use tidegate_event::{Fields, IssueEvent, LogLevel, LogRecord, Resource, Sample, Severity, Signal};
+use tidegate_mock_kurrentdb::Backup;
 use tidegate_router::MuteMatcher;
 use tidegate_status::HealthReport;
 
 use super::file::Style;
-use super::site::{Site, address};
+use super::site::{BALANCER, Site, address};
 use super::story::{Change, Story};
 
 const MINUTE: Duration = Duration::from_mins(1);
@@ -21,7 +22,7 @@ async fn start(number: u32, style: Style) -> Site {
         style,
         reads_size: false,
         has_expected_nodes: true,
-        ..Story::new(4_990 + number)
+        ..Story::new(4_980 + number)
     };
     let site = Site::start(&story).await;
     site.run(2 * MINUTE).await;
@@ -188,4 +189,28 @@ async fn the_last_copy_stays_protected_at_a_new_address_and_its_issue_outlasts_a
     assert!(remedy.starts_with(&format!("Stop {}", site.blue.address(3))), "{remedy}");
     play(&mut site, Change::Migration { stops_former: false }).await;
     assert_eq!(open(&site, "events-lost").await.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_loss_is_no_migration_while_the_leader_expects_a_former_voter() {
+    let site = start(9, Style::Balancer).await;
+    (1..=3).for_each(|number| site.blue.kill(number));
+    site.run(MINUTE).await;
+    for number in [1, 2] {
+        site.blue.relocate(number, address(site.story.seed, 14 + number).ip());
+        site.blue.restore(number, Backup::EMPTY);
+        site.blue.start(number);
+    }
+    site.names().insert(BALANCER, vec![15, 16]);
+    site.run(2 * MINUTE).await;
+    let severities: Vec<Severity> = open(&site, "events-lost").await.iter().map(|issue| issue.severity).collect();
+    assert_eq!(severities, [Severity::Critical]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reused_address_does_not_end_an_outage_under_a_new_name() {
+    let mut site = start(10, Style::All).await;
+    play(&mut site, Change::AddressReused { node: 1, is_outage: true }).await;
+    play(&mut site, Change::Rewrite(Style::Names)).await;
+    assert_eq!(open(&site, "cluster-unavailable").await.len(), 1);
 }

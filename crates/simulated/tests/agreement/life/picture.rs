@@ -6,7 +6,7 @@ use serde_json::Value;
 use tidegate_base::Clock;
 use tidegate_status::HealthReport;
 
-use super::site::{Host, Site, hosts_in};
+use super::site::{GREEN, Host, Site, hosts_in};
 use crate::agent::Agent;
 
 #[derive(Debug)]
@@ -50,6 +50,7 @@ impl Picture {
         let member = |name: &Value| {
             let named = site.members.iter().find(|(_, own)| hosts_in(&text(name)) == [**own]);
             named
+                .filter(|(member, _)| (**member > GREEN) == site.is_green)
                 .filter(|_| std::ptr::eq(agent, &raw const site.agent))
                 .map_or_else(|| machine(name), |(member, _)| *member)
         };

@@ -66,7 +66,7 @@ impl Identity<'_> {
     fn is_successor(self, group: &Group<'_>, verdict: &Verdict) -> bool {
         let is_other = verdict.has_known_voters || self.is_stranger(group) || self.is_new_in_file(group);
         // A voter that was installed again without its cluster settings leads alone.
-        let is_former_voter = group.entries().all(|entry| self.members.voters().any(|voter| voter.is_at(entry)));
+        let is_former_voter = group.entries().all(|entry| self.is_at_known_voter(entry));
         let is_reinstalled = verdict.has_known_voters && group.entries().count() == 1 && is_former_voter;
         let (leading_there, others) = self.count_addresses(group);
         is_other
@@ -89,7 +89,10 @@ impl Identity<'_> {
         let configured = self.settings.nodes.iter().map(|node| &node.name);
         let (inside, outside): (Vec<&Name>, Vec<&Name>) = configured.partition(|name| group.responds_at(name));
         let is_replica = |name: &Name| self.members.polled_at(name).is_some_and(|member| member.is_read_only);
-        (inside.len(), outside.iter().filter(|name| !self.added.contains(name) && !is_replica(name)).count())
+        // If only a voter's reused address responds, the added ones may be new names of the other voters.
+        let is_reused = inside.len() == 1 && group.live_voters().any(|entry| self.is_at_known_voter(entry));
+        let is_new = |name: &Name| self.added.contains(name) && !is_reused;
+        (inside.len(), outside.iter().filter(|name| !is_new(name) && !is_replica(name)).count())
     }
 
     /// Returns whether all configured addresses are new, and lead to a group that waits for no known voter.
@@ -100,6 +103,10 @@ impl Identity<'_> {
         self.added.len() == self.settings.nodes.len()
             && group.0.iter().all(|(name, _)| self.added.contains(name))
             && !self.members.voters().any(is_awaited)
+    }
+
+    fn is_at_known_voter(self, entry: &GossipMember) -> bool {
+        self.members.voters().any(|voter| voter.is_at(entry))
     }
 
     fn is_stranger(self, group: &Group<'_>) -> bool {

@@ -11,7 +11,7 @@ use tidegate_event::{ClusterChange, ClusterState, EventLoss, Name, NodeState};
 
 use super::entries::Entries;
 use super::members::{KnownMember, Members};
-use super::response::GossipMember;
+use super::response::{Gossip, GossipMember};
 use super::{NODE_LIMIT, NodeGossip, successes};
 use crate::address::Address;
 
@@ -67,6 +67,7 @@ pub(super) struct Evidence<'a> {
 /// A leader that its majority follows.
 struct Leader<'a> {
     name: Name,
+    view: &'a Gossip,
     entry: &'a GossipMember,
     epoch: Name,
     epoch_start: u64,
@@ -133,7 +134,7 @@ impl Losses {
         (loss.epoch, loss.leader) = (leader.epoch.clone(), leader.name.clone());
         (loss.from, loss.to) = (leader.epoch_start, committed.position);
         loss.last_seen_at = DateTime::from_timestamp(committed.seen_at, 0)?;
-        loss.may_be_migration = !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
+        loss.may_be_migration = !round.members.voters().filter(|voter| leader.lists(voter)).any(is_known);
         // A pod that has replaced a holder may have its volume.
         let names =
             copies.flat_map(|holder| [&holder.name, state.node(&holder.name).map_or(&holder.name, |node| &node.name)]);
@@ -176,9 +177,9 @@ impl<'a> Evidence<'a> {
     fn leader(self, state: &ClusterState) -> Option<Leader<'a>> {
         let name = state.leader()?.name.clone();
         let entry = self.running(&name).filter(|entry| entry.is_live_leader())?;
-        successes(self.responses).find(|view| view.own_member() == Some(entry))?;
+        let view = successes(self.responses).find(|view| view.own_member() == Some(entry))?;
         let epoch = entry.epoch.as_ref()?;
-        let leader = Leader { name, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
+        let leader = Leader { name, view, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
         let voters = self.live_voters().count().min(state.size.at_most.unwrap_or(usize::MAX));
         (self.live_voters().filter(|entry| leader.leads(entry)).count() > voters / 2).then_some(leader)
     }
@@ -220,6 +221,11 @@ impl<'a> Evidence<'a> {
 }
 
 impl Leader<'_> {
+    /// Returns whether its gossip has a member, even as a dead one or as a seed.
+    fn lists(&self, member: &KnownMember) -> bool {
+        member.is_seed_in(self.view) || self.view.members.iter().any(|entry| member.is_at(entry))
+    }
+
     /// Returns whether a member has the history of this leader.
     fn leads(&self, entry: &GossipMember) -> bool {
         entry.alive && entry.is_settled() && entry.epoch == self.entry.epoch
