@@ -306,6 +306,7 @@ impl Group {
             last.severity == event.severity
                 && last.summary == event.summary
                 && last.cause == event.cause
+                && last.remedy == event.remedy
                 && last.acknowledgement() == event.acknowledgement()
                 && last.key.group().is_none_or(|content| Some(content) == event.key.group())
         };

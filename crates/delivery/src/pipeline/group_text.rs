@@ -1,5 +1,6 @@
 //! The message about a group.
 
+use tidegate_event::internal::Kind;
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 
 use super::members::Members;
@@ -80,7 +81,7 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
         Some(only) if members.firing_count() == 1 && ended.is_empty() => {
             (only.summary.clone(), cause_of_one(key, only), only.remedy.clone())
         }
-        _ => (summary(key, members, ended), cause(members, ended, &labels, &annotations), Name::default()),
+        _ => (summary(key, members, ended), cause(members, ended, &labels, &annotations), remedy_of_loss(members)),
     };
     let alerts = firing.into_iter().chain(ended.iter().cloned()).collect();
     let content = GroupContent::new(labels, members.firing_count(), alerts);
@@ -97,6 +98,13 @@ fn listed(members: &Members, capacity: Capacity) -> Vec<GroupedAlert> {
         fits
     };
     members.firing().take(capacity.firing).take_while(has_room).map(GroupedAlert::from).collect()
+}
+
+/// Returns the remedy of a listed loss of data, which the usual reaction to the other members could make final.
+fn remedy_of_loss(members: &Members) -> Name {
+    let is_loss = |member: &&IssueEvent| Kind::of(&member.key).is_some_and(|kind| kind.is_permanent);
+    let losses = members.firing().take(Capacity::USUAL.firing).filter(is_loss);
+    losses.max_by_key(|loss| loss.opened_at).map(|loss| loss.remedy.clone()).unwrap_or_default()
 }
 
 fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {

@@ -323,3 +323,16 @@ async fn next_step_does_not_wait_after_a_rejection() {
         assert_eq!(timeline(&lead, start), ["0 open"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn group_has_the_current_remedy_for_lost_events() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let router = run(world.router().with_integration(with_settings("chat", &chat, grouped()))).await;
+    raise(&router, "a", Severity::Critical).await;
+    for remedy in ["Stop a.", "Restore a backup."] {
+        let details = IssueDetails::new(Severity::Critical, "Lost").with_remedy(remedy);
+        router.handle.raise(IssueKey::new("events-lost", resource("b")), details).await.expect("valid");
+        wait(1_800).await;
+        assert_eq!(&*last(&chat).remedy, remedy);
+    }
+}
