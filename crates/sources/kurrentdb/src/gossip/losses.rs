@@ -121,12 +121,12 @@ impl Losses {
         }
         // A single configured address can lead to any node.
         let has_names = state.setup.configured.len() > 1;
+        let was_member = |address: &Address| {
+            committed.removed.contains(address) || committed.holders.iter().any(|holder| holder.address == *address)
+        };
         let is_known = |voter: &KnownMember| {
-            committed.removed.contains(&voter.address)
-                || committed
-                    .holders
-                    .iter()
-                    .any(|holder| holder.address == voter.address || (has_names && holder.name == voter.name()))
+            was_member(&voter.address)
+                || (has_names && committed.holders.iter().any(|holder| holder.name == voter.name()))
         };
         let copies =
             committed.holders.iter().filter(|holder| holder.stopped_at.is_none_or(|end| end >= leader.epoch_start));
@@ -134,7 +134,8 @@ impl Losses {
         (loss.epoch, loss.leader) = (leader.epoch.clone(), leader.name.clone());
         (loss.from, loss.to) = (leader.epoch_start, committed.position);
         loss.last_seen_at = DateTime::from_timestamp(committed.seen_at, 0)?;
-        loss.may_be_migration = !round.members.voters().filter(|voter| leader.lists(voter)).any(is_known);
+        loss.may_be_migration =
+            !leader.voters().any(was_member) && !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
         // A pod that has replaced a holder may have its volume.
         let names =
             copies.flat_map(|holder| [&holder.name, state.node(&holder.name).map_or(&holder.name, |node| &node.name)]);
@@ -221,9 +222,11 @@ impl<'a> Evidence<'a> {
 }
 
 impl Leader<'_> {
-    /// Returns whether its gossip has a member, even as a dead one or as a seed.
-    fn lists(&self, member: &KnownMember) -> bool {
-        member.is_seed_in(self.view) || self.view.members.iter().any(|entry| member.is_at(entry))
+    /// Returns the addresses of the voters in its gossip, including dead ones and seeds.
+    fn voters(&self) -> impl Iterator<Item = &Address> {
+        let entries = self.view.members.iter().filter(|entry| !entry.read_only);
+        let seeds = self.view.seeds.iter().flat_map(|seed| &seed.address);
+        entries.flat_map(|entry| entry.internal.iter().chain([&entry.client])).chain(seeds)
     }
 
     /// Returns whether a member has the history of this leader.
