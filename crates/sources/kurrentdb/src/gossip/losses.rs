@@ -128,6 +128,9 @@ impl Losses {
             was_member(&voter.address)
                 || (has_names && committed.holders.iter().any(|holder| holder.name == voter.name()))
         };
+        // The entries of retired members are already deleted from the responses.
+        let lists_former_member = leader.voters().any(was_member)
+            || committed.holders.iter().any(|holder| state.removed.contains(&holder.address.name()));
         let copies =
             committed.holders.iter().filter(|holder| holder.stopped_at.is_none_or(|end| end >= leader.epoch_start));
         let mut loss = EventLoss::default();
@@ -135,7 +138,7 @@ impl Losses {
         (loss.from, loss.to) = (leader.epoch_start, committed.position);
         loss.last_seen_at = DateTime::from_timestamp(committed.seen_at, 0)?;
         loss.may_be_migration =
-            !leader.voters().any(was_member) && !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
+            !lists_former_member && !round.members.voters().filter(|voter| voter.is_alive()).any(is_known);
         // A pod that has replaced a holder may have its volume.
         let names =
             copies.flat_map(|holder| [&holder.name, state.node(&holder.name).map_or(&holder.name, |node| &node.name)]);
