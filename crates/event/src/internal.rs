@@ -6,6 +6,7 @@ pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
     TITLE,
 };
+pub use crate::label_details::label_details;
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
 pub use crate::node_name::{Pod, host, is_name_of, is_same_node, short_host};

@@ -52,6 +52,7 @@ mod id;
 mod issue;
 mod key;
 mod kind;
+mod label_details;
 mod labels;
 mod level_names;
 mod link;

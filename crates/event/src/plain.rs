@@ -131,7 +131,7 @@ fn summary(key: &IssueKey) -> String {
     ascii(&format!("{} firing: {}", group.firing, names.join(", ")), LINE)
 }
 
-fn word(text: &str) -> Name {
+pub(crate) fn word(text: &str) -> Name {
     ascii(text, WORD).into()
 }
 

@@ -43,13 +43,13 @@
 //! | `priority` | critical P1, error P2, warning P3, info P5 | |
 //! | `entity` | resource | 512 |
 //! | `tags` | `tidegate`, kind, cluster | 20 of 50 |
-//! | `details` | `kind`, `cluster`, `node`, `part`, `episode`, `opened_at`, `guide` | 8,000 in total |
+//! | `details` | `kind`, `cluster`, `node`, `part`, `episode`, `opened_at`, `guide`, source labels | 8,000 in total |
 //! | `source` | `tidegate` | 100 |
 //! | `note` of the close | cause, duration, measurements | 25,000 |
 //!
 //! The limits are in characters and come from Opsgenie's documentation ("Alerts and alert fields"; details and notes
-//! from its published schemas). Longer texts are cut and end with `…`. Tags, details and entity contain only constant
-//! values.
+//! from its published schemas). Longer texts are cut and end with `…`. Tags, details and entity are set only when
+//! an alert is created.
 //!
 //! # Delivery
 //! Both services respond with 202 and a request ID, and apply the change later. The sink requests its status after 1, 2, 5,

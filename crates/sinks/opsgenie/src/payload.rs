@@ -1,6 +1,7 @@
 //! The request bodies.
 
 use serde_json::{Map, Value, json};
+use tidegate_event::internal::label_details;
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{Acknowledgement, IssueEvent, Reading, Severity, figure};
 use tidegate_sink::FieldValues;
@@ -23,12 +24,13 @@ const MEASUREMENTS: usize = 2_500;
 const ACKNOWLEDGEMENT: usize = 1_200;
 const RESOURCE: usize = 600;
 const NAME: usize = 150;
-/// All details together are limited to 8,000, including their keys.
+/// The limit of all details together, including their keys.
+const DETAILS: usize = 8_000;
 const DETAIL: usize = 1_200;
 /// The highest number of measurements shown.
 const READINGS: usize = 20;
 
-/// Returns the body that creates an alert. Fields that an update cannot set contain only constant values.
+/// Returns the body that creates an alert. Fields that an update cannot set contain no measured values.
 pub(crate) fn create(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let mut body = json!({
         "message": message(issue),
@@ -137,8 +139,12 @@ fn details(issue: &IssueEvent) -> Map<String, Value> {
         ("opened_at", figure::time(issue.opened_at)),
         ("guide", issue.guide_url().unwrap_or_default()),
     ];
-    let details = details.into_iter().filter(|(_, value)| !value.is_empty());
-    details.map(|(name, value)| (name.to_owned(), value.into())).collect()
+    let details: Vec<_> = details.into_iter().filter(|(_, value)| !value.is_empty()).collect();
+    let used = details.iter().map(|(name, value)| name.len() + value.encode_utf16().count()).sum();
+    let is_taken = |label: &str| details.iter().any(|(name, _)| *name == label);
+    let labels = label_details(issue, DETAILS.saturating_sub(used), is_taken);
+    let all = details.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(labels);
+    all.map(|(name, value)| (name, value.into())).collect()
 }
 
 fn titled(title: &str, text: String) -> String {

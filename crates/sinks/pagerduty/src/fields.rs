@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 use tidegate_event::text::{cut, line};
 use tidegate_sink::{Field, FieldValues};
 
-use crate::payload::{Detail, LONG, NAME};
+use crate::payload::{Detail, LONG, NAME, NOTE};
 
 const SEVERITY: &str = "severity";
 const NAMES: [&str; 3] = ["class", "component", "group"];
@@ -30,9 +30,13 @@ pub(crate) fn apply(body: &mut Map<String, Value>, fields: &FieldValues, detail:
             payload[key] = line(name, NAME).into();
         }
     }
-    if detail == Detail::Full {
-        for (name, text) in fields.map(DETAILS) {
-            payload["custom_details"][name] = cut(text, LONG).into();
+    let details = &mut payload["custom_details"];
+    for (name, text) in fields.map(DETAILS) {
+        if detail == Detail::Full {
+            details[name] = cut(text, LONG).into();
+        } else if let Some(label) = details.get_mut(name).filter(|_| name != NOTE) {
+            // The label's own value could route a minimal event to another team.
+            *label = cut(text, NAME).into();
         }
     }
 }

@@ -34,7 +34,7 @@
 //! | `severity` | `critical`, `error`, `warning` or `info` |
 //! | `source`, `component`, `group` | the node, the part (such as a volume), the cluster |
 //! | `class` | the kind of issue |
-//! | `custom_details` | cause, remedy, the [command for the guide](tidegate_event::IssueEvent::guide_command), measured values with their limits, resource, start time, episode and number of the event |
+//! | `custom_details` | cause, remedy, the [command for the guide](tidegate_event::IssueEvent::guide_command), measured values with their limits, resource, start time, episode and number of the event, source labels |
 //! | `links` | the [configured links](PagerDutyBuilder::with_link), and the [guide](tidegate_event::IssueEvent::guide_url) to the kind of issue |
 //!
 //! A repeated `trigger` joins the open alert, so a retry after a lost response does no harm. An
@@ -52,7 +52,7 @@
 //! | 202, or another 2xx whose `status` is `success` or missing | accepted |
 //! | 400 with an error about the routing key; 401, 402, 403 | [`Unauthorized`](tidegate_sink::SinkErrorKind::Unauthorized): the integration pauses until it is fixed |
 //! | 3xx, 404, 405, 407, 410, 421 | [`Misconfigured`](tidegate_sink::SinkErrorKind::Misconfigured), wrong address or proxy: the same |
-//! | 413 | sent again once without details and links, then rejected |
+//! | 413 | sent again once without links and with only the source labels as details, then rejected |
 //! | 429 | [`Throttled`](tidegate_sink::SinkErrorKind::Throttled) for the time in `Retry-After`, by default 30 s |
 //! | 408, 5xx | [`Unavailable`](tidegate_sink::SinkErrorKind::Unavailable): retried |
 //! | any other 2xx, or a web page | [`Unconfirmed`](tidegate_sink::SinkErrorKind::Unconfirmed): retried |

@@ -1,6 +1,7 @@
 //! The bodies of requests.
 
 use serde_json::{Map, Value, json};
+use tidegate_event::internal::label_details;
 use tidegate_event::text::{cut, line, list};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, figure, time};
 use uuid::Uuid;
@@ -12,17 +13,21 @@ use crate::link::MAX_LINKS;
 const SUMMARY: usize = 1_024;
 /// The longest name of a node, a kind and the like. PagerDuty documents no limit for them; this is the one of a `dedup_key`.
 pub(crate) const NAME: usize = 255;
-/// The longest text in the details. There are three, with at most three bytes of JSON per unit, so an event stays far below
-/// PagerDuty's limit of 512 KB.
+/// The longest text in the details, and the total length of the labels. There are three such texts, with at most three bytes
+/// of JSON per unit, so an event stays far below PagerDuty's limit of 512 KB.
 pub(crate) const LONG: usize = 8_000;
 /// The longest resource, which has three names.
 const RESOURCE: usize = 800;
 const MAX_READINGS: usize = 20;
+/// The total length of the labels in a minimal event.
+const MINIMAL_LABELS: usize = 1_000;
 
 /// A `dedup_key` that no issue has.
 pub(crate) const PROBE_KEY: &str = "tidegate:probe";
 /// The name of the detail with the [`key_hash`].
 pub(crate) const KEY_HASH: &str = "key_hash";
+/// The name of the detail that marks a minimal event.
+pub(crate) const NOTE: &str = "note";
 
 const OMITTED: &str = "The details were omitted because the event was too large.";
 
@@ -30,7 +35,7 @@ const OMITTED: &str = "The details were omitted because the event was too large.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Detail {
     Full,
-    /// Without links and details, for when the full event is too large.
+    /// Without links, and with only the source labels as details, for when the full event is too large.
     Minimal,
 }
 
@@ -100,10 +105,13 @@ fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {
         ("group", cluster),
         ("class", kind),
     ]);
-    let details = match detail {
-        Detail::Full => details(issue),
-        Detail::Minimal => present([("note", OMITTED.to_owned())]),
+    let (mut details, room) = match detail {
+        Detail::Full => (details(issue), LONG),
+        Detail::Minimal => (present([(NOTE, OMITTED.to_owned())]), MINIMAL_LABELS),
     };
+    // The sink recognises its alerts by these two details, so a label must not set them even if they are absent.
+    let labels = label_details(issue, room, |name| details.contains_key(name) || ["episode", KEY_HASH].contains(&name));
+    details.extend(labels.into_iter().map(|(name, value)| (name, value.into())));
     payload.insert("custom_details".to_owned(), details.into());
     payload
 }

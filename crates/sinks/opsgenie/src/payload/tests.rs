@@ -1,3 +1,4 @@
+use tidegate_event::internal::with_source_labels;
 use tidegate_event::{Guide, IssueKey, IssueState, Reading, Resource};
 use tidegate_testkit::sample::{self, Episode};
 
@@ -60,4 +61,21 @@ fn an_issue_without_texts_has_a_headline_and_no_empty_fields() {
 fn severities_map_to_priorities() {
     let priorities = [Severity::Critical, Severity::Error, Severity::Warning, Severity::Info].map(priority);
     assert_eq!(priorities, ["P1", "P2", "P3", "P5"]);
+}
+
+#[test]
+fn source_labels_fill_the_details_up_to_the_limit() {
+    for mut issue in [sample::issue(), longest()] {
+        let before = create(&issue, &FieldValues::new());
+        let long = (0..100).map(|number| (format!("label{number}"), "👩".repeat(500)));
+        let short = ["team", "episode"].map(|name| (name.to_owned(), "dba".to_owned()));
+        issue.key = with_source_labels(issue.key, long.chain(short).collect());
+        let body = create(&issue, &FieldValues::new());
+        assert_eq!(body["details"]["team"], "dba");
+        assert_eq!(body["details"]["episode"], before["details"]["episode"]);
+        assert_eq!(body["alias"], before["alias"]);
+        let total: usize =
+            details(&issue).iter().map(|(name, value)| width(name) + width(value.as_str().expect("a text"))).sum();
+        assert!((7_700..=8_000).contains(&total), "{total}");
+    }
 }

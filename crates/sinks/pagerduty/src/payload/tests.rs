@@ -1,3 +1,4 @@
+use tidegate_event::internal::with_source_labels;
 use tidegate_event::{Guide, IssueKey};
 use tidegate_testkit::sample::{self, Episode};
 
@@ -108,4 +109,20 @@ fn source_is_the_most_specific_name_available() {
     assert_eq!(source(part().with_cluster("orders").with_node("\u{0}")), "orders");
     assert_eq!(source(part()), "/var");
     assert_eq!(source(Resource::new()), "tidegate");
+}
+
+#[test]
+fn source_labels_are_details_and_replace_none() {
+    let mut issue = sample::issue();
+    let labels = ["team", "env", "cause", "episode", KEY_HASH].map(|name| (name, "label"));
+    issue.key = with_source_labels(issue.key, labels.into_iter().collect());
+    let fields =
+        tidegate_sink::FieldValues::new().with_map("details", [("env".to_owned(), "configured".to_owned())].into());
+    let [full, minimal] = [Detail::Full, Detail::Minimal].map(|detail| {
+        let mut body = body(&issue, &[], detail);
+        crate::fields::apply(&mut body, &fields, detail);
+        body["payload"]["custom_details"].clone()
+    });
+    assert_eq!([&full["team"], &full["env"], &full["cause"]], ["label", "configured", &issue.cause]);
+    assert_eq!(minimal, json!({ "note": OMITTED, "team": "label", "env": "configured", "cause": "label" }));
 }
