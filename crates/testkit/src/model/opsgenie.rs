@@ -2,6 +2,7 @@ mod alert;
 mod limits;
 mod queue;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -76,6 +77,8 @@ pub struct OpsgenieRequest {
 
 struct Opsgenie {
     key: String,
+    /// The team of each additional key.
+    teams: BTreeMap<String, String>,
     key_good: bool,
     may_read: bool,
     is_jsm: bool,
@@ -87,7 +90,7 @@ struct Opsgenie {
 http_mock!(OpsgenieService, OpsgenieRequest);
 
 impl OpsgenieService {
-    /// Creates an account without alerts and an integration with `key`.
+    /// Creates an account without alerts and a global integration with `key`, which uses an alert's `responders`.
     pub fn new(key: impl Into<String>) -> Self {
         Self::with_product(key.into(), false)
     }
@@ -100,7 +103,23 @@ impl OpsgenieService {
 
     fn with_product(key: String, is_jsm: bool) -> Self {
         let queue = Queue::default();
-        Self(Mock::shared(Opsgenie { key, key_good: true, may_read: true, is_jsm, rate: None, queue }))
+        Self(Mock::shared(Opsgenie {
+            key,
+            teams: BTreeMap::new(),
+            key_good: true,
+            may_read: true,
+            is_jsm,
+            rate: None,
+            queue,
+        }))
+    }
+
+    /// Adds the key of a team's integration. Its alerts go to `team`, and their `responders` are ignored.
+    ///
+    /// All keys share the account's settings and alerts, with one open alert for each alias.
+    pub fn with_team_key(self, key: impl Into<String>, team: impl Into<String>) -> Self {
+        self.0.lock().service.teams.insert(key.into(), team.into());
+        self
     }
 
     /// Delays each change by up to `longest`; three out of four by at most an eighth of it.
@@ -172,6 +191,13 @@ impl OpsgenieService {
         mock.service.queue.acknowledged.contains(id)
     }
 
+    /// Returns the name, username or ID of each responder that the alert with `id` has notified.
+    pub fn responders(&self, id: &str) -> Vec<String> {
+        let mut mock = self.0.lock();
+        mock.process_due();
+        mock.service.queue.responders.get(id).cloned().unwrap_or_default()
+    }
+
     /// Processes the whole queue immediately.
     pub fn settle(&self) {
         self.0.lock().service.queue.process(None);
@@ -228,8 +254,8 @@ impl Mock<Opsgenie, OpsgenieRequest> {
         request: &Request<Bytes>,
         now: DateTime<Utc>,
     ) -> Response<Bytes> {
-        let key = header(request, "authorization").strip_prefix("GenieKey ");
-        if !self.service.key_good || key != Some(&self.service.key) {
+        let is_known = |key: &str| key == self.service.key || self.service.teams.contains_key(key);
+        if !self.service.key_good || !api_key(request).is_some_and(is_known) {
             return failure(401, "Could not authenticate");
         }
         if let Some(period) = self.exceeded_period(now) {
@@ -282,7 +308,8 @@ impl Mock<Opsgenie, OpsgenieRequest> {
             return unprocessable(field, &message);
         }
         let alias = if operation == "create" { body["alias"].as_str().unwrap_or_default() } else { subject }.to_owned();
-        let id = self.service.queue.push(operation, alias, body, now);
+        let team = api_key(request).and_then(|key| self.service.teams.get(key)).cloned();
+        let id = self.service.queue.push(operation, alias, body, team, now);
         self.process_due();
         json_response(202, &json!({ "result": "Request will be processed", "took": 0.02, "requestId": id }))
     }
@@ -307,6 +334,10 @@ impl Opsgenie {
             (None, _) => failure(404, "Alert does not exist"),
         }
     }
+}
+
+fn api_key(request: &Request<Bytes>) -> Option<&str> {
+    header(request, "authorization").strip_prefix("GenieKey ")
 }
 
 /// Returns the operation of a request, and the alias or request id in its path.

@@ -19,6 +19,19 @@ struct Change {
     body: Value,
     /// Whether it arrived while the integration was turned off.
     discarded: bool,
+    /// The team of the key; `None` for a global key.
+    team: Option<String>,
+}
+
+impl Change {
+    fn responders(&self) -> Vec<String> {
+        if let Some(team) = &self.team {
+            return vec![team.clone()];
+        }
+        let listed = self.body["responders"].as_array().into_iter().flatten();
+        let names = listed.filter_map(|one| ["name", "username", "id"].iter().find_map(|key| one[key].as_str()));
+        names.map(str::to_owned).collect()
+    }
 }
 
 #[derive(Debug, Default)]
@@ -34,6 +47,8 @@ pub(super) struct Queue {
     pub(super) alerts: Vec<OpsgenieAlert>,
     /// The ids of the acknowledged alerts.
     pub(super) acknowledged: BTreeSet<String>,
+    /// The notified responders, by alert id.
+    pub(super) responders: BTreeMap<String, Vec<String>>,
     changes: Vec<Change>,
     /// The status of each processed change, by request id.
     results: BTreeMap<String, Value>,
@@ -42,7 +57,14 @@ pub(super) struct Queue {
 
 impl Queue {
     /// Adds a change and returns its request id.
-    pub(super) fn push(&mut self, operation: &str, alias: String, body: Value, now: DateTime<Utc>) -> String {
+    pub(super) fn push(
+        &mut self,
+        operation: &str,
+        alias: String,
+        body: Value,
+        team: Option<String>,
+        now: DateTime<Utc>,
+    ) -> String {
         self.accepted += 1;
         let id = format!("5d2f6b1e-0c3a-4b7e-9a51-{:012x}", self.accepted);
         let lag = self.lag.as_mut().map_or(Duration::ZERO, |(random, longest)| {
@@ -53,7 +75,7 @@ impl Queue {
         let earliest = self.changes.iter().filter(precedes).map(|change| change.due).max().unwrap_or(now);
         let due = (now + TimeDelta::from_std(lag).unwrap_or_default()).max(earliest);
         let (operation, discarded) = (operation.to_owned(), self.discarding);
-        self.changes.push(Change { due, id: id.clone(), operation, alias, body, discarded });
+        self.changes.push(Change { due, id: id.clone(), operation, alias, body, discarded, team });
         id
     }
 
@@ -129,6 +151,7 @@ impl Queue {
             return (alert.id.clone(), alert.alias.clone());
         }
         let id = format!("e7c1a2b3-4d5e-4f60-8a9b-{:012x}-{}", self.alerts.len() + 1, change.due.timestamp_millis());
+        self.responders.insert(id.clone(), change.responders());
         let alert = OpsgenieAlert::new(id, &change.body);
         let names = (alert.id.clone(), alert.alias.clone());
         self.alerts.push(alert);

@@ -154,3 +154,21 @@ fn checks_keys_permissions_and_rates() {
     assert_eq!(count(), 200);
     assert_eq!(service.requests().len(), 5);
 }
+
+#[test]
+fn only_a_global_key_notifies_two_teams() {
+    let notified = |keys: &[&str]| {
+        let service = OpsgenieService::new("global").with_team_key("1", "dba").with_team_key("2", "payments");
+        let responders = ["dba", "payments"].map(|name| json!({ "type": "team", "name": name }));
+        let body = Bytes::from(json!({ "message": "one", "alias": "a", "responders": responders }).to_string());
+        for key in keys {
+            let request = Request::post(ALERTS).header("authorization", format!("GenieKey {key}"));
+            let request = request.header("content-type", "application/json").body(body.clone());
+            assert_eq!(service.answer(&request.expect("a request")).status(), 202);
+        }
+        service.alerts().iter().map(|alert| service.responders(&alert.id)).collect::<Vec<_>>()
+    };
+    assert_eq!(notified(&["global"]), [["dba", "payments"]]);
+    assert_eq!(notified(&["2"]), [["payments"]]);
+    assert_eq!(notified(&["1", "2", "global"]), [["dba"]], "one open alert for each alias");
+}
