@@ -175,7 +175,10 @@ fn check_warns_about_two_integrations_with_one_alias_in_opsgenie() {
     let check = |second: &str, first: &str| {
         Site::new(&format!("{SOURCE}{}{second}{}{first}", genie("second"), genie("first"))).run(&["check"]).stdout
     };
-    assert_contains(&check("escalate_after = \"15m\"\n", ""), &["warning: first and second use the same alias"]);
+    assert_contains(
+        &check("escalate_after = \"15m\"\n", ""),
+        &["warning: first and second use the same alias", "one global API key"],
+    );
     let team = |name: &str| format!("route = [{{ match = \"team={name}\" }}]\n");
     for (second, first) in [(&*team("db"), &*team("web")), ("region = \"eu\"\n", ""), ("group_by = []\n", "")] {
         let text = check(second, first);

@@ -124,7 +124,8 @@ fn shared_aliases(plan: &Plan) -> String {
     let warning = |(first, second)| {
         format!(
             "warning: {first} and {second} use the same alias for an issue. In one account, the later alert is merged into the \
-             earlier one and notifies nobody. List all `responders` in one integration, and escalate in the service\n"
+             earlier one and notifies nobody. Use one global API key (an Opsgenie integration without a team) with \
+             all `responders`, and escalate in the service. A team's key ignores `responders`\n"
         )
     };
     pairs.into_iter().map(warning).collect()

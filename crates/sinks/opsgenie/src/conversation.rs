@@ -334,7 +334,7 @@ impl<'a> Conversation<'a> {
 
     /// Evaluates the results once no change is queued. Returns `None` if there are more changes to send.
     fn finish(&mut self) -> Option<Outcome> {
-        // A responder from a label may be invalid. Without responders, the alert still reaches the team of the integration.
+        // A responder from a label may be invalid. Without responders, the account's own rules can still route the alert.
         let was_rejected = self.results.rejected.iter().any(|(change, _)| *change == Change::Create);
         if was_rejected && !self.omits_responders && !fields::responders(self.fields).is_empty() {
             self.omits_responders = true;

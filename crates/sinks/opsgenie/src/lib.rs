@@ -51,6 +51,9 @@
 //! from its published schemas). Longer texts are cut and end with `…`. Tags, details and entity are set only when
 //! an alert is created.
 //!
+//! A team's key ignores `responders`, and an account has one open alert for each alias. To notify several teams, use one
+//! global key (an API integration without a team) with `responders`.
+//!
 //! # Delivery
 //! Both services respond with 202 and a request ID, and apply the change later. The sink requests its status after 1, 2, 5,
 //! 15 and 60 s; a 404 means that it is still queued. A delivery therefore takes a second or more, and 32 run in parallel.

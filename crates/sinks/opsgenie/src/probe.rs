@@ -25,7 +25,9 @@ pub(crate) fn probe(context: Context<'_>, responses: &[Response<Bytes>]) -> Resu
     };
     let probe = Probe::new()
         .with_proven(format!("the key is valid at {} and may change alerts", host(context.endpoint)))
-        .with_unproven("the integration belongs to the right team (no alert was created)");
+        .with_unproven(
+            "the key belongs to the right team, or is global if you set `responders` (no alert was created)",
+        );
     let id = match classifier.change(response) {
         ChangeResponse::Queued(Some(id)) => id,
         ChangeResponse::NotOpen => return Ok(ProbeStep::Done(probe)),
