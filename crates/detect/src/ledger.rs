@@ -390,6 +390,7 @@ impl Ledger {
         if self.retired.len() < MAX_RETIRED && !self.is_retired(resource) {
             self.retired.insert(resource.clone(), why.to_owned());
         }
+        self.forget_cluster(resource);
         let covered = |key: &&IssueKey| resource.covers(key.resource());
         let keys: Vec<IssueKey> = self.open.keys().filter(covered).cloned().collect();
         keys.iter().filter_map(|key| self.close(key, why, at)).collect()

@@ -31,6 +31,14 @@ impl Ledger {
         keys.iter().filter_map(|key| self.update_remedy(key, round.views.at)).collect()
     }
 
+    /// Removes the last state of a cluster. Has no effect for a node or a part.
+    #[doc(hidden)]
+    pub fn forget_cluster(&mut self, resource: &Resource) {
+        if resource.node.is_none() && resource.part.is_none() {
+            self.clusters.remove(&resource.cluster);
+        }
+    }
+
     fn update_remedy(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
         let content = Content::latest(self.open.get(key)?);
         let own = self.replaced_remedies.get(key).unwrap_or(&content.remedy).clone();

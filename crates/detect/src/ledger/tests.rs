@@ -408,3 +408,15 @@ fn retired_resource_replaces_its_retired_parts() {
         assert_eq!(ledger.is_retired(resource), retired, "{resource}");
     }
 }
+
+#[test]
+fn retiring_a_cluster_removes_its_state() {
+    let mut ledger = ledger();
+    ledger.clusters.entry(cluster().cluster).or_default();
+    for other in [node("a"), cluster().with_part("/data"), Resource::new().with_cluster("billing")] {
+        ledger.retire(&other, "Removed.", at(0));
+    }
+    assert_eq!(ledger.clusters.len(), 1);
+    ledger.retire(&cluster(), "Removed.", at(0));
+    assert!(ledger.clusters.is_empty());
+}

@@ -92,6 +92,7 @@ impl Issues {
                 self.call_detectors(None, |detector, findings| detector.observe(&signal, findings));
             }
             self.coverage.remove(resource);
+            self.ledger.forget_cluster(resource);
         }
         if !dropped.is_empty() {
             self.show_open_issues(|issue| dropped.iter().any(|resource| resource.covers(issue.key.resource())));
