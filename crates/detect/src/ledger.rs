@@ -87,8 +87,7 @@ impl Ledger {
     /// Returns whether a person can close an issue: it is stale, or reports an absent series or lost events.
     pub fn can_close(issue: &IssueEvent) -> bool {
         let is_unmeasured = issue.stale || issue.key.annotations().value(Self::ABSENT).is_some();
-        let is_permanent = Kind::of(&issue.key).is_some_and(|kind| kind.is_permanent);
-        (is_unmeasured || is_permanent)
+        (is_unmeasured || internal::is_permanent(&issue.key))
             && issue.key.origin() == Origin::Own
             && !issue.is_closed()
             && !issue.is_recovered()

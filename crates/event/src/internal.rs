@@ -29,6 +29,11 @@ pub fn issue_bytes(issue: &IssueEvent) -> usize {
     size_of::<IssueEvent>() + issue.text_bytes()
 }
 
+/// Returns whether an issue has a [permanent](Kind::is_permanent) kind, so that a person must close it.
+pub fn is_permanent(key: &IssueKey) -> bool {
+    Kind::of(key).is_some_and(|kind| kind.is_permanent)
+}
+
 /// Returns the saved attachments of a key.
 pub fn saved(key: &IssueKey) -> &Saved {
     key.saved()

@@ -1,6 +1,6 @@
 //! The message about a group.
 
-use tidegate_event::internal::Kind;
+use tidegate_event::internal::is_permanent;
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 
 use super::members::Members;
@@ -102,7 +102,7 @@ fn listed(members: &Members, capacity: Capacity) -> Vec<GroupedAlert> {
 
 /// Returns the remedy of a listed loss of data, which the usual reaction to the other members could make final.
 fn remedy_of_loss(members: &Members) -> Name {
-    let is_loss = |member: &&IssueEvent| Kind::of(&member.key).is_some_and(|kind| kind.is_permanent);
+    let is_loss = |member: &&IssueEvent| is_permanent(&member.key);
     let losses = members.firing().take(Capacity::USUAL.firing).filter(is_loss);
     losses.max_by_key(|loss| loss.opened_at).map(|loss| loss.remedy.clone()).unwrap_or_default()
 }

@@ -1,5 +1,5 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Kind, saved};
+use tidegate_event::internal::{is_permanent, saved};
 use tidegate_event::{IssueEvent, IssueState, Origin, Severity, Stability, time};
 
 use crate::consensus::SetupWarning;
@@ -80,7 +80,7 @@ impl Entry {
             || shows_recovery
             || has_returned
             || has_other_labels
-            || (content.remedy != self.last.remedy && Kind::of(&self.last.key).is_some_and(|kind| kind.is_permanent))
+            || (content.remedy != self.last.remedy && is_permanent(&self.last.key))
             || (new.incident.is_some() && content.summary != self.last.summary)
     }
 

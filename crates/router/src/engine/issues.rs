@@ -32,7 +32,7 @@ use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{
     ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, Kind, PLATFORM, SUPPLY, is_built_in_metric, set_problem};
+use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, is_built_in_metric, is_permanent, set_problem};
 use tidegate_event::{
     ClusterChange, EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity,
     Signal,
@@ -431,11 +431,14 @@ impl Issues {
                 detector.forget_issue(issue);
             }
         });
-        let cause = |issue: &IssueEvent| match Kind::of(&issue.key) {
-            Some(kind) if kind.is_permanent => format!("Closed by {author}."),
-            _ => format!(
-                "Closed by {author}. The problem was not measured as gone. If it is measured again, a new issue opens."
-            ),
+        let cause = |issue: &IssueEvent| {
+            if is_permanent(&issue.key) {
+                format!("Closed by {author}.")
+            } else {
+                format!(
+                    "Closed by {author}. The problem was not measured as gone. If it is measured again, a new issue opens."
+                )
+            }
         };
         self.close(issues.iter().map(|issue| (issue.key.clone(), cause(issue))).collect())
     }

@@ -8,8 +8,7 @@ use axum::response::IntoResponse as _;
 use chrono::TimeDelta;
 use tidegate_detect::Ledger;
 use tidegate_detect::kinds::charts;
-use tidegate_event::internal::Kind;
-use tidegate_event::internal::web_address;
+use tidegate_event::internal::{is_permanent, web_address};
 use tidegate_event::{EpisodeId, IssueEvent, Link, Name, Reading};
 use tidegate_health::PostMortem;
 use tidegate_router::{Evidence, Mute, is_group};
@@ -112,7 +111,7 @@ impl IssuePage {
     }
 
     fn is_permanent(&self) -> bool {
-        Kind::of(&self.issue.event.key).is_some_and(|kind| kind.is_permanent)
+        is_permanent(&self.issue.event.key)
     }
 
     fn heading(&self) -> &str {
