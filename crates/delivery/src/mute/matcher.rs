@@ -139,21 +139,27 @@ impl MuteMatcher {
     /// Returns whether the muted node is that of an own issue under another name, or the machine of its pod.
     fn covers_other_name(&self, issue: &IssueKey) -> bool {
         let resource = issue.resource();
-        let is_same = |muted: &Name| {
-            node_names(issue).any(|name| is_same_node(muted, name))
-                && self.resource.covers(&resource.clone().with_node(muted.clone()))
-        };
-        (issue.origin() == Origin::Own && resource.node.is_some() && self.resource.node.as_ref().is_some_and(is_same))
+        let covers = |name: &Name| self.resource_as(Some(name)).covers(&resource.clone().with_node(name.clone()));
+        (issue.origin() == Origin::Own
+            && resource.node.is_some()
+            && self.resource.node.is_some()
+            && node_names(issue).any(covers))
             || configured_resource(issue).is_some_and(|machine| self.resource.covers(&machine))
+    }
+
+    /// Returns the muted resource, with `node` as its node if both names mean the same one.
+    #[doc(hidden)]
+    pub fn resource_as(&self, node: Option<&Name>) -> Resource {
+        match self.resource.node.as_ref().zip(node) {
+            Some((muted, name)) if is_same_node(muted, name) => self.resource.clone().with_node(name.clone()),
+            _ => self.resource.clone(),
+        }
     }
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
     pub fn note(&self, nodes: &[Resource]) -> Option<&'static str> {
         let named = self.resource.without_part();
-        let is_named = |node: &Resource| match named.node.as_ref().zip(node.node.as_ref()) {
-            Some((muted, name)) if is_same_node(muted, name) => named.covers(&node.clone().with_node(muted.clone())),
-            _ => named.covers(node),
-        };
+        let is_named = |node: &Resource| self.resource_as(node.node.as_ref()).without_part().covers(node);
         let is_known = named.is_empty() || !self.episodes.is_empty() || nodes.iter().any(is_named);
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }

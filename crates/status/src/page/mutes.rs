@@ -5,7 +5,6 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use serde_json::{Map, Value};
-use tidegate_event::internal::is_same_node;
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource};
 use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher, Selector, is_group};
 
@@ -175,10 +174,7 @@ impl<'a> Muted<'a> {
 
     fn of_resource(mutes: &'a [Mute], resource: Resource) -> Self {
         let names_it = |mute: &&Mute| {
-            let mut named = mute.matcher.resource.without_part();
-            if named.node.as_ref().zip(resource.node.as_ref()).is_some_and(|(muted, node)| is_same_node(muted, node)) {
-                named.node.clone_from(&resource.node);
-            }
+            let named = mute.matcher.resource_as(resource.node.as_ref()).without_part();
             mute.matcher.episodes.is_empty()
                 && named.node == resource.node
                 && !named.is_empty()
