@@ -93,7 +93,7 @@ pub(crate) fn derive_state(views: &ClusterViews) -> ClusterState {
 pub fn cluster_state(views: &ClusterViews, size: ClusterSize, members: Vec<NodeState>) -> ClusterState {
     let responses = Responses::of(views);
     let mut state = ClusterState::default();
-    state.leaders = leaders::find(&responses, size.voters.min(size.at_most.unwrap_or(usize::MAX)));
+    state.leaders = leaders::find(&responses, size.cap(size.voters));
     state.is_leader_disputed = reported(&responses.all, is_live_leader).len() > 1;
     state.nodes = nodes::list(&responses, members, !state.leaders.is_empty());
     state.size = size;

@@ -68,6 +68,12 @@ impl ClusterSize {
         self.reported.max(self.reported.and(self.of_processes)).map_or(self.voters, |size| size.min(self.voters))
     }
 
+    /// Limits a number of voters to [`at_most`](Self::at_most).
+    #[doc(hidden)]
+    pub fn cap(&self, voters: usize) -> usize {
+        self.at_most.map_or(voters, |most| voters.min(most))
+    }
+
     /// Returns the size for a decision that could stop all writes: the largest one, and an assumed one rounded up to odd.
     pub fn for_stop_check(&self) -> usize {
         let voters = if self.is_assumed() { self.voters | 1 } else { self.voters };

@@ -122,8 +122,7 @@ impl Identity<'_> {
     /// Returns whether new processes are the known voters: one continues its log, or they list two of their addresses.
     fn has_restarted_voters(self, group: &Group<'_>) -> bool {
         let voters = || self.members.voters().filter(|voter| voter.last_seen.is_some());
-        let listed =
-            voters().filter(|voter| group.has_seed(voter) || group.entries().any(|entry| voter.is_at(entry))).count();
+        let listed = voters().filter(|voter| group.0.iter().any(|(_, view)| voter.is_listed_in(view))).count();
         // Behind forwarded ports, different clusters can advertise the same addresses.
         let has_addresses = listed >= voters().count().clamp(1, 2) && !self.is_new_in_file(group);
         group.is_cluster() && (has_addresses || voters().any(|voter| self.continues(voter, group)))

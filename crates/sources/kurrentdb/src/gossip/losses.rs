@@ -184,7 +184,7 @@ impl<'a> Evidence<'a> {
         let view = successes(self.responses).find(|view| view.own_member() == Some(entry))?;
         let epoch = entry.epoch.as_ref()?;
         let leader = Leader { name, view, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
-        let voters = self.live_voters().count().min(state.size.at_most.unwrap_or(usize::MAX));
+        let voters = state.size.cap(self.live_voters().count());
         (self.live_voters().filter(|entry| leader.leads(entry)).count() > voters / 2).then_some(leader)
     }
 

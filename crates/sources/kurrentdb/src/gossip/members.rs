@@ -292,9 +292,7 @@ impl Members {
 
     /// Removes the dead voters that these views list neither as members nor as seeds. A lasting name may still return.
     pub(super) fn remove_unlisted(&mut self, views: &[&Gossip], turnover: &mut Turnover) {
-        let is_listed = |voter: &KnownMember| {
-            views.iter().any(|view| voter.is_seed_in(view) || view.members.iter().any(|entry| voter.is_at(entry)))
-        };
+        let is_listed = |voter: &KnownMember| views.iter().any(|view| voter.is_listed_in(view));
         while let Some(voter) =
             self.last_died(|member| !member.is_read_only && member.alias().is_none() && !is_listed(member))
         {

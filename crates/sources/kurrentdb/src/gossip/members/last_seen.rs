@@ -39,6 +39,11 @@ impl KnownMember {
         view.seeds.iter().flat_map(|seed| &seed.address).any(|seed| self.has_address(seed))
     }
 
+    /// Returns whether a view lists it as a member or as a seed.
+    pub(in crate::gossip) fn is_listed_in(&self, view: &Gossip) -> bool {
+        self.is_seed_in(view) || view.members.iter().any(|entry| self.is_at(entry))
+    }
+
     /// Returns whether the epoch of an entry begins shortly after the member's last event.
     pub(in crate::gossip) fn is_continued_by(&self, entry: &GossipMember) -> bool {
         let distance = || {
