@@ -20,7 +20,7 @@ pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
 pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
 
 /// Enough for a gossip round in which a node does not respond.
-const SIZE_TIMEOUT: Duration = Duration::from_secs(7);
+const STATE_TIMEOUT: Duration = Duration::from_secs(7);
 
 const STATE_DIR: &str = "# state_dir = \"/var/lib/tidegate\"     # the default for a file in /etc/tidegate; otherwise next to this file\n\n";
 
@@ -95,7 +95,7 @@ impl Settings {
             password.reveal().ok()?;
             cluster = cluster.with_login(user.clone(), password);
         }
-        timeout(SIZE_TIMEOUT, cluster.state()).await.ok()
+        timeout(STATE_TIMEOUT, cluster.state()).await.ok()
     }
 
     fn build(&self, registry: &Registry) -> Result<Plan, String> {
