@@ -29,11 +29,11 @@ const GREY: u32 = 0x99_9999;
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Message {
-    /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged`, `Recovered` or `Resolved`.
+    /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged`, `Recovered`, `Moved` or `Resolved`.
     pub status: String,
     /// The severity of the event.
     pub severity: Severity,
-    /// Whether the issue has ended.
+    /// Whether the issue has ended, or has moved to other recipients.
     pub is_resolved: bool,
     /// Whether the problem is gone, and the issue only waits to close.
     pub is_recovered: bool,
@@ -159,7 +159,12 @@ impl Message {
         message.guide_command = issue.guide_command().map(|command| format.line(&command, NAME));
         message.add_field("Where", resource(issue.key.resource(), format));
         let changed_at = figure::time(issue.at);
-        let change = if issue.is_closed() {
+        let change = if issue.is_moved() {
+            "Moved".clone_into(&mut message.status);
+            message.is_resolved = true;
+            message.color = GREY;
+            format!("{} · moved {changed_at}", issue.severity)
+        } else if issue.is_closed() {
             "Resolved".clone_into(&mut message.status);
             message.is_resolved = true;
             message.color = GREEN;

@@ -46,6 +46,9 @@ pub struct Saved {
     /// The worst state of an own issue that has recovered or closed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<Arc<WorstState>>,
+    /// Whether a close only ends an alert whose issue continues elsewhere.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) moved: bool,
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.

@@ -2,6 +2,7 @@
 
 pub use crate::attachments::{Saved, SteadyTimes, WorstState};
 pub use crate::encoded_labels::EncodedLabels;
+pub use crate::handover::{is_without_text, to_moved, without_text};
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
     TITLE,

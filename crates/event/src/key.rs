@@ -283,6 +283,8 @@ struct Wire {
     within_limit: bool,
     #[serde(default)]
     problem: Option<WorstState>,
+    #[serde(default)]
+    moved: bool,
 }
 
 #[derive(Serialize)]
@@ -322,6 +324,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             reason: wire.reason,
             within_limit: wire.within_limit,
             problem: wire.problem.map(Arc::new),
+            moved: wire.moved,
         };
         Ok(key)
     }

@@ -48,6 +48,7 @@ mod event_json;
 mod fields;
 mod group;
 mod guide;
+mod handover;
 mod id;
 mod issue;
 mod key;

@@ -80,6 +80,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         reason: None,
         within_limit: saved.within_limit,
         problem: None,
+        moved: saved.moved,
     };
     key.transient_mut().agent = full.key.transient().agent;
     key.transient_mut().notice = full.notice();

@@ -45,6 +45,8 @@ pub struct Profile {
     updates: Updates,
     has_whole_groups: bool,
     has_mute_notes: bool,
+    has_shared_ids: bool,
+    has_portable_receipts: bool,
     has_exact_rejections: bool,
     series_price: Option<Box<SeriesPrice>>,
 }
@@ -84,6 +86,8 @@ impl Profile {
             updates: Updates::Edit,
             has_whole_groups: false,
             has_mute_notes: false,
+            has_shared_ids: false,
+            has_portable_receipts: false,
             has_exact_rejections: false,
             series_price: None,
         }
@@ -133,7 +137,7 @@ impl Profile {
 
     /// Declares a secret that selects the recipient within the destination, such as a routing key, and reads it.
     ///
-    /// A router that starts with another value sends the open issues again. It keeps their receipts, because the new value
+    /// A router that gets another value sends the open issues again. It keeps their receipts, because the new value
     /// may lead to the same recipient. The state has 32 bits of its hash, so do not pass a password that can be guessed.
     pub fn with_secret_address(mut self, secret: &Secret) -> Self {
         self.address_hash = secret.reveal().ok().map(|text| DeliveryId::new("address", &text).as_uuid().as_fields().0);
@@ -161,6 +165,32 @@ impl Profile {
     /// Returns the hash of the [credentials](Self::with_credentials); `None` if there are none, or one was unreadable.
     pub fn credential_hash(&self) -> Option<u32> {
         self.credential_hash
+    }
+
+    /// Declares that an account has one open alert for each ID, whichever key has created it.
+    #[doc(hidden)]
+    pub fn with_shared_ids(mut self) -> Self {
+        self.has_shared_ids = true;
+        self
+    }
+
+    /// Returns whether the keys of an account [share their IDs](Self::with_shared_ids).
+    #[doc(hidden)]
+    pub fn has_shared_ids(&self) -> bool {
+        self.has_shared_ids
+    }
+
+    /// Declares that the sink can edit the messages of another destination with the same credentials.
+    #[doc(hidden)]
+    pub fn with_portable_receipts(mut self) -> Self {
+        self.has_portable_receipts = true;
+        self
+    }
+
+    /// Returns whether the sink accepts [the receipts of another destination](Self::with_portable_receipts).
+    #[doc(hidden)]
+    pub fn has_portable_receipts(&self) -> bool {
+        self.has_portable_receipts
     }
 
     /// Sets the accepted kinds of events.

@@ -20,7 +20,8 @@ impl<S: Sink> Templated<S> {
 
     fn render(&self, delivery: &Delivery) -> Delivery {
         let Event::Issue(issue) = &*delivery.event else { return delivery.clone() };
-        if issue.is_plain() {
+        // A template would describe a moved alert as resolved.
+        if issue.is_plain() || issue.is_moved() {
             return delivery.clone();
         }
         Delivery { event: Arc::new(self.templates.render(issue).into()), ..delivery.clone() }

@@ -84,6 +84,7 @@ impl OpsgenieConfig {
         let key = self.api_key()?;
         let profile = Profile::new(flavor.destination(region))
             .with_secret_address(&key)
+            .with_shared_ids()
             .with_kinds([EventKind::Issue].into())
             .with_concurrency(CONCURRENCY)
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))

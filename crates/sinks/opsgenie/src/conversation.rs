@@ -8,6 +8,7 @@ use chrono::{DateTime, Utc};
 use http::{Method, Request, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tidegate_event::internal::is_without_text;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice, Severity};
 use tidegate_http::{Call, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
@@ -437,6 +438,9 @@ impl<'a> Conversation<'a> {
     }
 
     fn closing(&self) -> Value {
+        if is_without_text(self.issue) {
+            return payload::close_without_note();
+        }
         if self.issue.is_closed() {
             return payload::close(self.issue);
         }

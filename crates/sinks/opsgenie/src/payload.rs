@@ -94,6 +94,10 @@ pub(crate) fn replace(reason: &str) -> Value {
     json!({ "source": SOURCE, "note": format!("{reason} A new alert replaces this one.") })
 }
 
+pub(crate) fn close_without_note() -> Value {
+    json!({ "source": SOURCE })
+}
+
 /// Returns the body that closes the alert of a resolved issue.
 pub(crate) fn close(issue: &IssueEvent) -> Value {
     let note = paragraphs([

@@ -123,7 +123,7 @@ impl SlackConfig {
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
         let profile = match &self.webhook_url {
             Some(url) => profile.with_secret_address(&webhook_path(url)).without_edits(),
-            None => profile.with_credentials(&self.token).with_mute_notes(),
+            None => profile.with_credentials(&self.token).with_mute_notes().with_portable_receipts(),
         };
         let endpoint = self.endpoint().to_owned();
         let target = match (channel, self.token, self.webhook_url) {

@@ -11,6 +11,7 @@ use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Re
 
 use crate::channel::{Channel, Channels};
 use crate::exchange::{Bot, Exchange, with_form};
+use crate::payload::is_moved;
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
 use crate::{Updates, webhook};
@@ -80,6 +81,9 @@ impl Dialect for Slack {
             searches: &self.searches,
             channels: &self.channels,
         };
+        if is_moved(&delivery.event) {
+            return bot.end_moved(delivery, responses, now);
+        }
         let Some(mut exchange) = Exchange::new(delivery, fields, bot, responses.len(), now)? else {
             return Ok(Step::Done(unsupported()));
         };

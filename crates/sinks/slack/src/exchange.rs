@@ -7,12 +7,12 @@ use http::{Request, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use tidegate_event::{Event, Severity};
-use tidegate_http::{Call, url_encoded};
+use tidegate_http::{Call, Step, url_encoded};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt, SinkError, SinkErrorKind};
 
 use crate::channel::{self, Channel, Channels};
 use crate::pace::Counted;
-use crate::payload::{Layout, Tag, edited_message, message, moved_message, reply_text};
+use crate::payload::{Layout, OTHER_RECIPIENTS, Tag, edited_message, message, moved_message, reply_text};
 use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
@@ -38,6 +38,9 @@ struct MessageId {
     /// The value of `channel`, if the message is not in the default channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     selected: Option<String>,
+    /// The name of the default channel, if the message is there. The setting can change while the issue is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    default: Option<String>,
     /// The message in the channel that the issue has left, until it has its last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     left: Option<Box<Self>>,
@@ -45,7 +48,7 @@ struct MessageId {
 
 impl MessageId {
     fn new(channel: String, ts: String, severity: Option<Severity>) -> Self {
-        Self { channel, ts, severity, unconfirmed_reply: false, selected: None, left: None }
+        Self { channel, ts, severity, unconfirmed_reply: false, selected: None, default: None, left: None }
     }
 
     /// Reads the receipt of a delivery. After an unconfirmed first post, it only has the severity and the selected channel.
@@ -70,6 +73,41 @@ pub(crate) struct Bot<'a> {
     /// The destination that the buttons name; `None` for messages without buttons.
     pub(crate) buttons: Option<&'a str>,
     pub(crate) searches: &'a Searches,
+}
+
+impl Bot<'_> {
+    /// Returns the last edit of a message whose issue continues in `channel`.
+    fn leave(self, id: &MessageId, event: &Event, channel: &str) -> Call {
+        let mut body = moved_message(event, channel);
+        body.insert("channel".to_owned(), id.channel.clone().into());
+        body.insert("ts".to_owned(), id.ts.clone().into());
+        Call::post(self.endpoint, "/chat.update").with_bearer(self.token).with_json(&body)
+    }
+
+    /// Ends the message of a moved alert. The new channel waits for this, so an archived or deleted one is skipped.
+    pub(crate) fn end_moved(
+        self,
+        delivery: &Delivery,
+        responses: &[Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Step, SinkError> {
+        let prior = MessageId::prior(delivery);
+        match responses.first().map(|response| interpret(Method::Update, response, self.token, now)) {
+            None if prior.is_known() => {
+                let request = self.leave(&prior, &delivery.event, OTHER_RECIPIENTS).harmless().build()?;
+                Ok(Step::send(Counted { method: Method::Update, further: false }.on(request)))
+            }
+            reply => after_move(reply),
+        }
+    }
+}
+
+/// Returns the result of the last message about a moved alert. Only a temporary failure is retried.
+pub(crate) fn after_move(reply: Option<Reply>) -> Result<Step, SinkError> {
+    match reply.filter(may_succeed_later) {
+        Some(Reply::Failed(error)) => Err(error),
+        _ => Ok(Step::Done(Outcome::Accepted(None))),
+    }
 }
 
 /// The next request.
@@ -162,7 +200,8 @@ impl<'a> Exchange<'a> {
         if is_moving {
             exchange.action = Action::Leave(prior);
         } else if prior.is_known() {
-            if !exchange.channel().has_id() {
+            let has_same_name = prior.default.as_ref().is_none_or(|name| name == bot.channel.configured());
+            if has_same_name && !exchange.channel().has_id() {
                 exchange.channel().set_id(&prior.channel);
             }
             exchange.action = match prior.left {
@@ -246,7 +285,10 @@ impl<'a> Exchange<'a> {
 
     fn with_channels(&self, id: MessageId) -> MessageId {
         let selected = self.selected.as_ref().map(|channel| channel.configured().to_owned());
-        MessageId { selected, left: self.left.clone(), ..id }
+        let prior = MessageId::prior(self.delivery);
+        let name = Some(self.bot.channel.configured()).filter(|name| selected.is_none() && !channel::is_id(name));
+        let default = prior.default.filter(|_| prior.channel == id.channel).or(name.map(str::to_owned));
+        MessageId { selected, default, left: self.left.clone(), ..id }
     }
 
     fn receipt(&self, id: MessageId) -> Option<Receipt> {
@@ -356,12 +398,7 @@ impl<'a> Exchange<'a> {
         let call = |path| Call::post(self.bot.endpoint, path).with_bearer(self.bot.token);
         let call = match &self.action {
             Action::Edit(id) => call("/chat.update").with_json(&self.edit(id)),
-            Action::Leave(id) => {
-                let mut body = moved_message(&self.delivery.event, self.channel().configured());
-                body.insert("channel".to_owned(), id.channel.clone().into());
-                body.insert("ts".to_owned(), id.ts.clone().into());
-                call("/chat.update").with_json(&body)
-            }
+            Action::Leave(id) => self.bot.leave(id, &self.delivery.event, self.channel().configured()),
             Action::Search(cursor) => {
                 let mut fields = search_fields(&self.channel().id_or_name(), &self.tag, self.now);
                 if !cursor.is_empty() {

@@ -77,7 +77,7 @@
 //! - Messages are recognised by their episode or notification. If two integrations post the same issue to one channel, one
 //!   may edit the other's message after a lost response.
 //! - A webhook cannot edit: earlier messages of a resolved issue keep their colour, and the last one is green.
-//! - When the channel changes, messages in the old one stay as they are.
+//! - When the channel and the token change together, messages in the old channel stay as they are.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod builder;

@@ -97,6 +97,13 @@ pub(crate) fn moved_message(event: &Event, channel: &str) -> Map<String, Value> 
     Map::from_iter([("text".into(), text.into()), ("blocks".into(), json!([])), ("attachments".into(), json!([]))])
 }
 
+/// The end of "Moved to" if the router moves an alert. The members of a group can go to several channels.
+pub(crate) const OTHER_RECIPIENTS: &str = "other recipients";
+
+pub(crate) fn is_moved(event: &Event) -> bool {
+    matches!(event, Event::Issue(issue) if issue.is_moved())
+}
+
 /// A body always has all fields, because an edit leaves missing ones unchanged.
 fn body(event: &Event, message: &Message, layout: Layout, maybe_duplicate: bool) -> Map<String, Value> {
     let (text, blocks, attachments) = match layout {

@@ -11,9 +11,9 @@ use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, SinkError, SinkErrorK
 
 use crate::channel::as_channel_id;
 use crate::dialect::unsupported;
-use crate::exchange::{may_succeed_later, receipt, severity};
+use crate::exchange::{after_move, may_succeed_later, receipt, severity};
 use crate::pace::Counted;
-use crate::payload::{Layout, message, moved_message};
+use crate::payload::{Layout, OTHER_RECIPIENTS, is_moved, message, moved_message};
 use crate::response::{Method, Reply, describe, interpret_webhook};
 use crate::{channel, mention};
 
@@ -44,6 +44,12 @@ pub(crate) fn step(
 ) -> Result<Step, SinkError> {
     let maybe_duplicate = delivery.maybe_applied && delivery.prior.is_none();
     let prior: WebhookReceipt = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
+    if is_moved(&delivery.event) {
+        if responses.is_empty() && delivery.prior.is_some() {
+            return leave(url, delivery, &prior.selected.unwrap_or_default(), Some(OTHER_RECIPIENTS));
+        }
+        return after_move(responses.first().map(|response| interpret_webhook(response, url, now)));
+    }
     let mut selected = channel::selected(delivery, fields, prior.selected.clone());
     let mut refused = None;
     let mut layout = Layout::Blocks;
