@@ -18,7 +18,7 @@ pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;
 pub use crate::sequence::{Sequence, Span};
-pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART};
+pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;

@@ -19,6 +19,7 @@ use crate::{
 pub use acknowledgements::MIN_CHECKPOINT;
 use consumer::{Consumer, Kind, Stall, Verdict};
 use services::Services;
+pub use services::omit_stalled_streams;
 pub use subsystem::PART as SUBSYSTEM_PART;
 
 mod acknowledgements;
@@ -182,6 +183,7 @@ impl Stalled {
         let open_after = to_ms(self.settings.open_after);
         let kind = self.settings.subject.consumer;
         let is_in_incident = self.services.is_in_incident(&resource);
+        let mut left = None;
         let verdict = self.consumers.update(&resource, sample.at.timestamp_millis(), |consumer, times| {
             // The list of the other streams can change in each round.
             consumer.state.must_report |= is_in_incident;
@@ -189,7 +191,7 @@ impl Stalled {
             if verdict.is_some()
                 && let Some(has_stopped) = consumer.state.has_stopped
             {
-                self.services.update(&resource, has_stopped);
+                left = self.services.update(&resource, has_stopped);
             }
             consumer.state.add(metric, sample);
             verdict
@@ -204,8 +206,12 @@ impl Stalled {
                     sample.at,
                 ));
             }
-            Some(Verdict::Recovered(cause)) if is_in_incident => Condition::cleared([cause, services::OTHERS].concat()),
-            Some(Verdict::Recovered(cause)) => Condition::cleared(cause),
+            Some(Verdict::Recovered(cause)) => {
+                if left.is_some_and(|issue| self.services.keep_open(&resource, issue, cause)) {
+                    return;
+                }
+                Condition::cleared(cause)
+            }
         };
         let mut finding = self.consumers.finding(&resource, condition, sample.at);
         self.services.complete(&mut finding);
@@ -283,6 +289,7 @@ impl Detector for Stalled {
         };
         self.consumers.tick(now, why, findings);
         self.services.retain(|one| self.consumers.get(one).is_some_and(|one| one.is_open() || one.is_active()));
+        self.services.tick(now, findings);
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.tick(now, findings);
         }
@@ -314,8 +321,9 @@ impl Detector for Stalled {
         let Some((of_consumers, of_subsystem)) = saved.split_once('\n') else { return };
         self.consumers.restore_progress("", of_consumers, pause);
         // Otherwise the first stream of a stopped service would open its issue alone.
-        for (resource, _) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
-            self.services.update(resource, true);
+        for (resource, consumer) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
+            // The restored times leave out the pause.
+            self.services.restore(resource, consumer.subscription.waiting_since.map(|since| since - to_ms(pause)));
         }
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.restore_progress(of_subsystem, pause);
@@ -323,6 +331,7 @@ impl Detector for Stalled {
     }
 
     fn forget_issue(&mut self, issue: &IssueEvent) {
+        self.services.forget(issue.key.resource());
         self.consumers.remove(issue.key.resource());
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.forget_issue(issue);

@@ -3,20 +3,27 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use tidegate_event::internal::{Part, saved, with_incident};
-use tidegate_event::{IssueEvent, Name, Resource, text};
+use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Part, saved, set_problem, with_incident};
+use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Severity, text};
 
-use crate::{Condition, Finding, IssueDetails};
+use super::SUBSCRIPTION;
+use crate::{Condition, Finding, IssueDetails, Ledger};
 
 /// The number of streams that a cause names, and the characters of each.
 const LISTED: usize = 20;
 const STREAM_LENGTH: usize = 80;
-/// The end of the cause of a closed member. The others may recover later in the same round.
-pub(super) const OTHERS: &str = " Any other stream of this group that stays stalled gets its own alert.";
+/// The start of the other streams in a summary and in a cause.
+const SUMMARY_LIST: &str = ", also on ";
+const CAUSE_LIST: &str = " The group with this name has also stopped on the ";
 
-/// The subscriptions whose consumer has stopped. Those of a group are neighbours.
 #[derive(Debug, Default)]
-pub(super) struct Services(BTreeMap<Resource, Member>);
+pub(super) struct Services {
+    /// The subscriptions whose consumer has stopped. Those of a group are neighbours.
+    members: BTreeMap<Resource, Member>,
+    /// The recovered streams whose issue stays open, because it is the only one for the others. Each has its closing cause.
+    kept: BTreeMap<Resource, (OpenIssue, &'static str)>,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Member {
@@ -24,30 +31,90 @@ enum Member {
     Pending,
     /// Its issue has opened alone.
     Alone,
-    InIncident(Name),
+    /// It has no issue yet, but the issues of this incident list it.
+    Listed(Name),
+    Open(OpenIssue),
+}
+
+/// The issue of a stream in an incident.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct OpenIssue {
+    incident: Name,
+    severity: Severity,
+    remedy: Name,
+}
+
+impl Member {
+    fn incident(&self) -> Option<&Name> {
+        match self {
+            Self::Pending | Self::Alone => None,
+            Self::Listed(incident) | Self::Open(OpenIssue { incident, .. }) => Some(incident),
+        }
+    }
 }
 
 impl Services {
-    /// Records the result of a round.
-    pub(super) fn update(&mut self, subscription: &Resource, has_stopped: bool) {
+    /// Records the result of a round. Returns the issue of a stream that leaves its incident.
+    pub(super) fn update(&mut self, subscription: &Resource, has_stopped: bool) -> Option<OpenIssue> {
         if has_stopped {
-            self.0.entry(subscription.clone()).or_insert(Member::Pending);
-        } else {
-            self.0.remove(subscription);
+            self.members.entry(subscription.clone()).or_insert(Member::Pending);
+            return None;
         }
+        let Member::Open(issue) = self.members.remove(subscription)? else { return None };
+        Some(issue)
     }
 
     pub(super) fn is_in_incident(&self, subscription: &Resource) -> bool {
-        matches!(self.0.get(subscription), Some(Member::InIncident(_)))
+        self.members.get(subscription).and_then(Member::incident).is_some()
     }
 
     pub(super) fn resume(&mut self, issue: &IssueEvent) {
-        let member = saved(&issue.key).incident.clone().map_or(Member::Alone, Member::InIncident);
-        self.0.insert(issue.key.resource().clone(), member);
+        let open =
+            |incident| Member::Open(OpenIssue { incident, severity: issue.severity, remedy: issue.remedy.clone() });
+        self.members
+            .insert(issue.key.resource().clone(), saved(&issue.key).incident.clone().map_or(Member::Alone, open));
+    }
+
+    /// Adds a stream that was stopped before a restart. It belongs to the first incident after `since`, in milliseconds.
+    pub(super) fn restore(&mut self, subscription: &Resource, since: Option<i64>) {
+        let start = |incident: &Name| incident.rsplit_once('@')?.1.parse::<i64>().ok();
+        let incidents =
+            self.group(subscription).into_iter().flatten().filter_map(|(_, member)| member.incident().cloned());
+        let first = incidents.filter(|incident| start(incident) >= since.map(|since| since / 1_000)).min_by_key(start);
+        self.members.entry(subscription.clone()).or_insert(first.map_or(Member::Pending, Member::Listed));
     }
 
     pub(super) fn retain(&mut self, is_current: impl Fn(&Resource) -> bool) {
-        self.0.retain(|subscription, _| is_current(subscription));
+        self.members.retain(|subscription, _| is_current(subscription));
+    }
+
+    /// Keeps the issue of a recovered stream open if the others have none yet. Returns whether it does.
+    pub(super) fn keep_open(&mut self, subscription: &Resource, issue: OpenIssue, cause: &'static str) -> bool {
+        let is_needed = !self.unreported(subscription, &issue.incident).is_empty();
+        self.kept.extend(is_needed.then(|| (subscription.clone(), (issue, cause))));
+        is_needed
+    }
+
+    pub(super) fn forget(&mut self, subscription: &Resource) {
+        self.kept.remove(subscription);
+    }
+
+    /// Updates the issues that were kept open, and closes them once the other streams have recovered or have an issue.
+    pub(super) fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        for (own, (issue, cause)) in std::mem::take(&mut self.kept) {
+            let key = with_incident(IssueKey::new(SUBSCRIPTION.kind, own.clone()), issue.incident.clone());
+            let others = self.unreported(&own, &issue.incident);
+            if others.is_empty() {
+                findings.push(Finding::new(key, Condition::cleared(cause), now));
+                continue;
+            }
+            let mut details = IssueDetails::new(issue.severity, format!("The consumer of {own} had stopped"));
+            "This stream has recovered, but the others have not.".clone_into(&mut details.cause);
+            details.remedy = issue.remedy.clone();
+            describe(&mut details, &others);
+            findings.push(Finding::new(key, Condition::Met(details), now));
+            self.kept.insert(own, (issue, cause));
+        }
     }
 
     /// Adds the incident and its other streams to a finding.
@@ -56,20 +123,33 @@ impl Services {
     pub(super) fn complete(&mut self, finding: &mut Finding) -> Option<()> {
         let Condition::Met(details) = &mut finding.condition else { return None };
         let own = finding.key.resource();
-        if *self.0.get(own)? == Member::Pending {
+        self.forget(own);
+        if *self.members.get(own)? == Member::Pending {
             let incident = format!("{}@{}", names(own)?.0, finding.at.timestamp()).into();
             let pending: Vec<_> = self.group(own)?.filter(|(_, member)| **member == Member::Pending).collect();
-            let state = if pending.len() > 1 { Member::InIncident(incident) } else { Member::Alone };
+            let state = if pending.len() > 1 { Member::Listed(incident) } else { Member::Alone };
             for (_, member) in pending {
                 member.clone_from(&state);
             }
         }
-        let state = self.0.get(own)?.clone();
-        let Member::InIncident(incident) = &state else { return None };
-        let others = self.group(own)?.filter(|(other, member)| **member == state && *other != own);
+        let member = self.members.get_mut(own)?;
+        let incident = member.incident()?.clone();
+        *member = Member::Open(OpenIssue {
+            incident: incident.clone(),
+            severity: details.severity,
+            remedy: details.remedy.clone(),
+        });
+        let others = self.group(own)?.filter(|(other, member)| member.incident() == Some(&incident) && *other != own);
         describe(details, &others.map(|(other, _)| other).collect::<Vec<_>>());
-        finding.key = with_incident(finding.key.clone(), incident.clone());
+        finding.key = with_incident(finding.key.clone(), incident);
         Some(())
+    }
+
+    /// Returns the stopped streams of an incident, unless one of them has an issue.
+    fn unreported(&mut self, own: &Resource, incident: &Name) -> Vec<&Resource> {
+        let members = self.group(own).into_iter().flatten().filter(|(_, member)| member.incident() == Some(incident));
+        let listed = members.map(|(stream, member)| matches!(member, Member::Listed(_)).then_some(stream));
+        listed.collect::<Option<_>>().unwrap_or_default()
     }
 
     /// Returns the subscriptions with the same cluster and group name.
@@ -79,7 +159,7 @@ impl Services {
     ) -> Option<impl Iterator<Item = (&'a Resource, &'a mut Member)> + use<'a>> {
         let prefix = own.part.as_ref()?.strip_suffix(names(own)?.1)?;
         let end = format!("{prefix}{}", char::MAX);
-        Some(self.0.range_mut(own.clone().with_part(prefix)..own.clone().with_part(end)))
+        Some(self.members.range_mut(own.clone().with_part(prefix)..own.clone().with_part(end)))
     }
 }
 
@@ -99,6 +179,27 @@ fn describe(details: &mut IssueDetails, others: &[&Resource]) {
     let list = streams.collect::<Vec<_>>().join(", ");
     let rest = if count > LISTED { format!(" and {} more", count - LISTED) } else { String::new() };
     // Writing to a String cannot fail.
-    let _ = write!(details.summary, ", also on {count} other {noun}");
-    let _ = write!(details.cause, " The group with this name has also stopped on the {noun} {list}{rest}.");
+    let _ = write!(details.summary, "{SUMMARY_LIST}{count} other {noun}");
+    let _ = write!(details.cause, "{CAUSE_LIST}{noun} {list}{rest}.");
+}
+
+/// Removes the other streams from the event of a recovered one, if any of them is still stalled.
+pub fn omit_stalled_streams(ended: &mut IssueEvent, ledger: &Ledger) {
+    let incident = &saved(&ended.key).incident;
+    let is_stalled = |other: &IssueEvent| {
+        saved(&other.key).incident == *incident
+            && other.key.resource().cluster == ended.key.resource().cluster
+            && !other.waits_to_close()
+    };
+    if incident.is_none() || !ledger.open().any(is_stalled) {
+        return;
+    }
+    let cut = |text: &mut String, list| text.truncate(text.rfind(list).unwrap_or(text.len()));
+    cut(&mut ended.summary, SUMMARY_LIST);
+    let mut worst = saved(&ended.key).problem.as_deref().cloned();
+    if let Some(worst) = &mut worst {
+        cut(&mut worst.summary, SUMMARY_LIST);
+        cut(&mut worst.cause, CAUSE_LIST);
+    }
+    set_problem(ended, worst);
 }

@@ -24,7 +24,7 @@ pub(super) struct Subscription {
     /// Whether an event has arrived since the last delivery.
     has_input: bool,
     /// The first round with work and without a delivery.
-    waiting_since: Option<i64>,
+    pub(super) waiting_since: Option<i64>,
     /// Whether the details have shown that no message waits, and no event has arrived since.
     is_drained: bool,
     acknowledgements: Acknowledgements,
