@@ -1,6 +1,6 @@
-//! The values of the fields that select recipients, as the text that a digest keeps.
+//! The values of the fields that select recipients, as text: the audience of a digest, and the address of an alert.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -15,6 +15,25 @@ pub(crate) fn encode(declared: &[Field], values: &FieldValues) -> String {
     };
     let fields = declared.iter().filter(|field| field.selects_recipients);
     json!(fields.map(|field| (field.key, value(field))).collect::<BTreeMap<_, _>>()).to_string()
+}
+
+/// Returns whether a field determines where an alert is. A mention only applies to one message.
+pub(crate) fn is_address(field: &Field) -> bool {
+    field.selects_recipients && !matches!(field.shape, Shape::Mentions { .. })
+}
+
+/// Returns the same text for all spellings and orders of the same recipients. Its hash is saved, so it must never change.
+pub(crate) fn address(declared: &[Field], values: &FieldValues, destination: &str) -> String {
+    let normal = |name: &str| name.trim_start_matches('#').to_lowercase();
+    let default = destination.split_once(':').map(|(_, channel)| normal(channel));
+    let mut names = BTreeSet::new();
+    for Field { key, .. } in declared.iter().filter(|field| is_address(field)) {
+        names.extend(values.text(key).map(normal).filter(|name| Some(name) != default.as_ref()));
+        names.extend(values.list(key).iter().map(|name| normal(name)));
+        let tables = values.tables(key).iter().chain([values.map(key)]).filter(|table| !table.is_empty());
+        names.extend(tables.map(|table| json!(table).to_string()));
+    }
+    Vec::from_iter(names).join("\n")
 }
 
 /// Leaves out the values that do not fit their field.

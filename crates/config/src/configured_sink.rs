@@ -83,6 +83,16 @@ impl Fields {
         audience::encode(&self.declared, &self.render(&issue.clone().into()))
     }
 
+    /// Returns whether the sink has channels or responders.
+    pub(crate) fn has_addresses(&self) -> bool {
+        self.declared.iter().any(audience::is_address)
+    }
+
+    /// Returns the channel or the responders of an issue, as text. It is empty for those of the `destination` itself.
+    pub(crate) fn address(&self, issue: &IssueEvent, destination: &str) -> String {
+        audience::address(&self.declared, &self.render_only(&issue.clone().into(), audience::is_address), destination)
+    }
+
     /// Returns the values of the fields with a fixed form, such as the priority.
     pub(crate) fn urgency(&self, issue: &IssueEvent) -> String {
         let values = self.render(&issue.clone().into());
@@ -94,6 +104,10 @@ impl Fields {
     }
 
     fn render(&self, event: &Event) -> FieldValues {
+        self.render_only(event, |_| true)
+    }
+
+    fn render_only(&self, event: &Event, is_needed: fn(&Field) -> bool) -> FieldValues {
         let issue = match event {
             Event::Issue(issue) => Cow::Borrowed(full(issue)),
             Event::Notification(notification) => Cow::Owned(as_issue(notification)),
@@ -112,7 +126,7 @@ impl Fields {
         let is_rendered = |field: &&Field| {
             if field.selects_recipients { audience.is_none() } else { !is_plain || !field.expected.is_empty() }
         };
-        for Field { key, shape, .. } in self.declared.iter().filter(is_rendered) {
+        for Field { key, shape, .. } in self.declared.iter().filter(|field| is_needed(field)).filter(is_rendered) {
             let mut values = route.into_iter().chain([&self.defaults]).filter_map(|templates| templates.get(key));
             fields = values.find_map(|value| value.render(key, &issue, fields.clone())).unwrap_or(fields);
             if matches!((shape, event), (Shape::Mentions { .. }, Event::Issue(_))) {

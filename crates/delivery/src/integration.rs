@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock};
 use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
 use tidegate_sink::{EventKinds, Profile, Sink, SinkError};
 
-use crate::lane::LaneRecord;
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
@@ -19,14 +18,13 @@ pub struct Integration {
     saved_profile: Option<Box<Profile>>,
     /// The error that it has before its first delivery.
     failure: Option<Arc<SinkError>>,
-    /// Whether its saved alerts belong to someone else, even if the destination is the same.
-    pub(crate) has_new_recipient: bool,
     subscription: Subscription,
     policy: Policy,
     /// The node that stands for its shard in the keys of issues.
     pub(crate) shard: Option<Name>,
     /// Returns the audience of an issue, if that differs between issues.
     pub(crate) audiences: Option<Arc<Audiences>>,
+    pub(crate) addresses: Option<Arc<Audiences>>,
     pub(crate) urgency: Option<Arc<Audiences>>,
     /// The part of the keys of groups for each route, computed on first use.
     route_ids: OnceLock<Arc<[Name]>>,
@@ -45,12 +43,12 @@ impl Integration {
             sink: Arc::new(sink),
             saved_profile: None,
             failure: None,
-            has_new_recipient: false,
             subscription,
             policy: Policy::new(),
             shard: None,
             audiences: None,
             urgency: None,
+            addresses: None,
             route_ids: OnceLock::new(),
         }
     }
@@ -93,21 +91,11 @@ impl Integration {
         self.failure.as_deref()
     }
 
-    /// Sets whether it starts as with another destination.
+    /// Sets a function that names the channel or the responders of an issue. An open alert moves when they change.
     #[doc(hidden)]
-    pub fn with_new_recipient(self, has_new_recipient: bool) -> Self {
-        Self { has_new_recipient, ..self }
-    }
-
-    /// Returns whether its secret address, such as a routing key, is known to differ from the one with this hash.
-    pub(crate) fn has_other_address(&self, hash: Option<u32>) -> bool {
-        self.profile().address_hash().zip(hash).is_some_and(|(own, other)| own != other)
-    }
-
-    /// Returns whether it may belong to another team than the `former` integration with its name.
-    #[doc(hidden)]
-    pub fn may_be_other_team(&self, former: &Self) -> bool {
-        LaneRecord::of(former).may_be_other_team(self)
+    pub fn with_addresses(mut self, address: impl Fn(&IssueEvent) -> String + Send + Sync + 'static) -> Self {
+        self.addresses = Some(Arc::new(address));
+        self
     }
 
     /// Sets a function that describes how urgently the service treats an issue, such as its priority.

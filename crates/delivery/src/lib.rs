@@ -7,6 +7,7 @@
 
 mod deprecated;
 mod error;
+mod handover;
 mod history;
 mod inhibition;
 mod integration;
@@ -56,8 +57,8 @@ pub use self::{
     lane::{Action, AlertLane, BatchLane, Gate, Next, Ticket, Unsaved, later, log_position, size, sooner},
     mute::LONGEST_AUTHOR,
     pipeline::{
-        Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState, SavedGroups,
-        Selection, is_group, with_listed,
+        Effects, Hold, HoldReason, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState,
+        SavedGroups, Selection, is_group, listed_streams, with_listed,
     },
     reach::{Reach, Recipients, Stage, Standing, Verdict},
     replay::{Replay, Replayed},

@@ -4,6 +4,7 @@ mod dates;
 mod matcher;
 mod request;
 mod silence;
+mod streams;
 mod window;
 
 use std::time::Duration;
@@ -175,7 +176,7 @@ impl Mute {
 
     /// Returns whether Alertmanager's API lists it as a silence: it has only label matchers, and is not a window.
     pub fn is_silence(&self) -> bool {
-        let MuteMatcher { kind, resource, integration, labels, own_issues: _, episodes } = &self.matcher;
+        let MuteMatcher { kind, resource, integration, labels, own_issues: _, episodes, .. } = &self.matcher;
         !self.is_window
             && episodes.is_empty()
             && kind.is_none()

@@ -3,6 +3,7 @@
 //! Each step is a function of the present state. An event only marks the issues and groups to look at again, so a restart,
 //! a reload or a failed request leads to the same result.
 
+mod arrivals;
 mod chains;
 mod closes;
 mod decide;
@@ -18,17 +19,20 @@ mod incidents;
 mod listings;
 mod members;
 mod preview;
+mod reason;
 mod recipient;
 mod releases;
 mod saved;
 mod select;
+mod services;
 mod single;
 mod singles;
+mod state;
 mod targets;
 mod thread;
 mod timers;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem::take;
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,18 +48,20 @@ pub(crate) use closes::{drop_unsent, find_unsent};
 pub(crate) use deliveries::Due;
 pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub use hold::{Hold, Holds};
-pub use incidents::with_listed;
-pub use recipient::{Recipient, RecipientState};
+pub use reason::HoldReason;
+pub use recipient::Recipient;
 pub use saved::SavedGroups;
 pub use select::Selection;
 pub(crate) use select::route_ids;
+pub use services::{listed_streams, with_listed};
 pub(crate) use singles::Singles;
+pub use state::RecipientState;
 pub(crate) use thread::Placement;
 
 use crate::{AlertLane, InhibitRule, Inhibitions, Mute, sooner};
 use chains::{Before, Chains};
 use escalations::{Escalation, Step};
-use recipient::Path;
+use recipient::{Path, separate_ids};
 use targets::Targets;
 
 /// The part of the decision that all integrations share: the holds, and the issues to look at again.
@@ -125,24 +131,32 @@ impl Pipeline {
         let mut effects = Effects::default();
         // One for each recipient.
         let mut paths = Vec::new();
-        for event in self.take_changed(recipients, ledger, now) {
+        let new_events = self.events.len();
+        for (number, event) in self.take_changed(recipients, ledger, now).into_iter().enumerate() {
             let Some(issue) = as_issue(&event) else { continue };
-            paths.extend(recipients.iter_mut().map(|recipient| recipient.route(&self.holds, issue, now, &mut effects)));
+            for recipient in recipients.iter_mut() {
+                recipient.pass_on(issue, &self.holds, ledger, now);
+                paths.push(recipient.route(&self.holds, issue, now, &mut effects));
+            }
+            separate_ids(recipients, &mut paths, issue);
             let steps = steps(recipients, &paths, issue, now);
-            let rise = self.chains.observe(issue);
-            let restarts = || rise.is_some_and(|before| begins_chain(recipients, issue, before, now));
+            let before = self.chains.observe(issue);
             if issue.is_closed() {
                 effects.changes.extend(self.chains.close(issue, longest_delay(recipients, &steps, issue)));
+            } else {
+                let has_changed = before.is_some() || (number < new_events && issue.sequence == 1);
+                let arrivals = arrivals::update(self.chains.arrivals(&issue.key), recipients, &paths, has_changed, now);
+                effects.changes.extend(self.chains.set_arrivals(issue, arrivals));
             }
-            let escalation = self.escalate(issue, &steps, restarts, now, &mut effects.changes);
-            for (recipient, path) in recipients.iter_mut().zip(paths.drain(..)) {
-                recipient.process(&self.holds, &event, path, escalation, now, &mut effects);
+            let escalations = self.escalate(issue, recipients, &steps, before, now, &mut effects.changes);
+            for (index, (recipient, path)) in recipients.iter_mut().zip(paths.drain(..)).enumerate() {
+                recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
             }
         }
         effects.changes.extend(self.chains.expire(ledger, now));
         effects.wake = self.chains.wake();
         for recipient in recipients {
-            recipient.decide(&self.holds, &mut self.random, durable, now, &mut effects);
+            recipient.decide(&self.holds, ledger, &mut self.random, durable, now, &mut effects);
             effects.wake = sooner(effects.wake, recipient.wake());
         }
         effects
@@ -206,20 +220,28 @@ impl Pipeline {
         }
     }
 
-    /// Returns the escalation of an open issue with `steps`.
+    /// Returns the escalation of an open issue for each of its `steps`, by the index of the recipient.
     fn escalate<'a>(
         &mut self,
         issue: &IssueEvent,
+        recipients: &[Recipient<'_>],
         steps: &'a [Step],
-        restarts: impl FnOnce() -> bool,
+        before: Option<Before>,
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
-    ) -> Option<Escalation<'a>> {
+    ) -> BTreeMap<usize, Escalation<'a>> {
         if issue.is_closed() || steps.is_empty() {
-            return None;
+            return BTreeMap::new();
         }
-        let since = self.chains.start(issue, steps, restarts(), now, changes);
-        Some(Escalation::new(since, steps, now))
+        let restarts = before.is_some_and(|before| begins_chain(recipients, issue, before, now));
+        let start = self.chains.start(issue, steps, restarts, now, changes);
+        let integration = |step: &Step| recipients[step.recipient].integration();
+        let escalation = |step: &Step| {
+            let arrival = arrivals::time_of(self.chains.arrivals(&issue.key), integration(step).name());
+            let is_own = |other: &Step| integration(step).subscription().backs_up(integration(other).subscription());
+            (step.recipient, Escalation::new(arrival.map_or(start, |at| at.max(start)), steps, is_own, now))
+        };
+        steps.iter().map(escalation).collect()
     }
 
     /// Returns the new events, then the last event of each marked issue.
@@ -252,8 +274,9 @@ fn steps(recipients: &[Recipient<'_>], paths: &[Option<Path>], issue: &IssueEven
     if paths.iter().flatten().all(|path| path.escalate_after().is_zero()) {
         return Vec::new();
     }
-    let step = |(recipient, path): (&Recipient<'_>, &Option<Path>)| recipient.step(issue, path.as_ref(), now);
-    let mut steps: Vec<Step> = recipients.iter().zip(paths).filter_map(step).collect();
+    let all = recipients.iter().zip(paths).enumerate();
+    let mut steps: Vec<Step> =
+        all.filter_map(|(index, (one, path))| one.step(index, issue, path.as_ref(), now)).collect();
     steps.sort_by_key(|step| step.escalate_after);
     steps
 }
@@ -276,7 +299,8 @@ fn longest_delay(recipients: &[Recipient<'_>], steps: &[Step], issue: &IssueEven
 /// Returns whether a rise ends an acknowledgement, or brings in an integration without `escalate_after`.
 fn begins_chain(recipients: &[Recipient<'_>], issue: &IssueEvent, before: Before, now: DateTime<Utc>) -> bool {
     let lower = IssueEvent { severity: before.severity, ..issue.clone() };
-    before.was_acknowledged || recipients.iter().any(|recipient| recipient.is_brought_in(issue, &lower, now))
+    before.severity < issue.severity
+        && (before.was_acknowledged || recipients.iter().any(|recipient| recipient.is_brought_in(issue, &lower, now)))
 }
 
 /// Returns the issues whose delivery has ended in a way that matters to a later step.

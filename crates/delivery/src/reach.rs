@@ -127,7 +127,7 @@ impl<'a> Recipients<'a> {
         for issue in issues {
             stages.clear();
             for (index, (integration, deliveries)) in integrations.iter().enumerate() {
-                let delivery = deliveries.get(issue.episode);
+                let delivery = &deliveries.get(issue.episode);
                 let stage = Stage::of(integration, issue, delivery, deliveries.error().is_some(), self.holds);
                 stages.push(stage);
                 // Only the first issue gets a reason, because there can be many thousands.
@@ -135,7 +135,7 @@ impl<'a> Recipients<'a> {
                 standings.entry((index, stage)).and_modify(|standing| standing.add(delivery)).or_insert_with(first);
             }
             for (index, (name, deliveries)) in (integrations.len()..).zip(&removed) {
-                let delivery = deliveries.get(issue.episode);
+                let delivery = &deliveries.get(issue.episode);
                 if delivery.accepted.is_some() {
                     stages.push(Stage::Delivered);
                     let first =
@@ -204,7 +204,7 @@ impl<'a> Recipients<'a> {
             Ok(_) if issue.is_closed() => unknown("no attempt is recorded"),
             Ok(selection) if selection.group.is_some() => unknown("only a running agent shows the members of a group"),
             Ok(_) => {
-                let delivery = OpenDelivery::estimate(self.holds.reason(issue, integration.name()));
+                let delivery = &OpenDelivery::estimate(issue, self.holds.reason(issue, integration.name()));
                 Standing::of(integration, issue, delivery, None, self.holds)
             }
         }

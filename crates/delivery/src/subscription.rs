@@ -13,8 +13,8 @@ const OTHER_CLUSTER: &str = "its cluster is not among cluster_ids";
 
 /// Selects the events that an integration receives.
 ///
-/// For issues, the filters apply only to the first event of an episode. After that, the integration receives all its
-/// events, so it can close what it has opened.
+/// An integration that no longer selects an open issue gets no more pages or reminders for it. It still receives the
+/// resolution, so it can close its alert.
 ///
 /// ```
 /// use tidegate_event::{EventKind, Severity};

@@ -35,6 +35,7 @@ const HANDOVER_POLL: Duration = Duration::from_millis(20);
 #[derive(Debug)]
 pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
+    Configure(Vec<Integration>, oneshot::Sender<Result<(), (usize, RouterError)>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Acknowledgement(Episodes, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
     /// With the author.
@@ -225,7 +226,7 @@ impl Handle {
 
     /// Replaces the integration with the same name. If the destination is the same, it continues at its position, with
     /// its receipts. A new destination receives the open issues and the events that wait; nothing changes in the old one.
-    /// Another destination or key receives no event outside the new clusters and routes.
+    /// Open alerts follow the new routes. Another destination or key receives no text from outside the new clusters and routes.
     ///
     /// # Errors
     /// When there is no such integration, or the stores cannot be read. Nothing has changed then.

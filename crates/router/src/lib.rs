@@ -113,9 +113,9 @@ pub use tidegate_delivery::{
 };
 #[doc(hidden)]
 pub use tidegate_delivery::{
-    Action, BatchLane, Course, Evidence, Gate, Hold, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries, OpenDelivery,
-    Reach, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Verdict, Worst, is_group,
-    with_listed,
+    Action, BatchLane, Course, Evidence, Gate, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries,
+    OpenDelivery, Reach, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Verdict, Worst,
+    is_group, with_listed,
 };
 #[doc(hidden)]
 #[allow(deprecated)]

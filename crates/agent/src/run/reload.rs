@@ -1,6 +1,7 @@
 //! Reloads the configuration file while the agent runs: on SIGHUP, by `tidegate reload` or `POST /-/reload`, and with
 //! `--watch-config` when the file changes.
 
+mod moves;
 mod roles;
 
 use std::fmt::Write as _;
@@ -286,12 +287,13 @@ impl Reloader {
         let (components, warnings) = (summary::components(&plan, true), summary::warnings(&plan));
         let schedule = schedule(&plan);
         check_stores(handle, self.term.as_ref()).await?;
+        let moves = moves::acknowledged(handle, &plan).await.map_err(|error| Failure::failed(&error))?;
         let mut applied = Vec::new();
         let ends_takeover = self.term.is_some() && cause.reads_files();
         if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
             term.is_takeover = false;
         }
-        // Only a new router sends the open issues to a new address.
+        // A secret file can change without its section.
         let new_addresses = file.new_addresses_since(self.file.as_ref().unwrap_or(&file));
         let stays = is_live(&changed) && !is_renewed && new_addresses.is_empty() && has_same_faults;
         let session = if stays && self.apply(handle, &plan, &changed, &mut applied).await {
@@ -322,6 +324,7 @@ impl Reloader {
             // Writing to a String cannot fail.
             let _ = writeln!(text, "  integration {name} has another key or URL, so it receives the open issues again");
         }
+        text.push_str(&moves);
         summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
         text.push_str(&warnings);
         self.integrations.configure(&file);
@@ -487,16 +490,13 @@ async fn apply<'a>(
 ) -> Result<(), RouterError> {
     handle.set_mute_windows(plan.mutes().to_vec()).await?;
     applied.extend(changed.iter().filter(|section| section.key == "mute"));
-    for section in changed {
-        let Some(planned) = plan.integration(&section.name) else { continue };
-        let integration = planned.integration().clone();
-        match section.difference {
-            Difference::Added => handle.add(integration).await?,
-            Difference::Changed | Difference::Removed => handle.replace(integration).await?,
-        }
-        applied.push(section);
-    }
-    Ok(())
+    let with_integration =
+        |section: &'a ChangedSection| Some((section, plan.integration(&section.name)?.integration().clone()));
+    let (sections, integrations): (Vec<_>, Vec<_>) = changed.iter().filter_map(with_integration).unzip();
+    let result = handle.configure(integrations).await;
+    let count = result.as_ref().err().map_or(sections.len(), |(count, _)| *count);
+    applied.extend(sections.into_iter().take(count));
+    result.map_err(|(_, error)| error)
 }
 
 #[cfg(test)]

@@ -116,6 +116,10 @@ impl Builder<'_> {
         let mut integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         let all_fields = Arc::clone(&fields);
         integration = integration.with_urgency(move |issue| all_fields.urgency(issue));
+        if fields.has_addresses() {
+            let (fields, destination) = (Arc::clone(&fields), integration.profile().destination().clone());
+            integration = integration.with_addresses(move |issue| fields.address(issue, &destination));
+        }
         if fields.has_audiences() {
             integration = integration.with_audiences(move |issue| fields.audience(issue));
         }

@@ -1,5 +1,7 @@
 //! The lane for issues and notifications: the public side of an [`Outbox`].
 
+mod handover;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -9,12 +11,11 @@ use tidegate_event::{EpisodeId, Event, IssueKey, Name, Severity};
 use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
-use super::record::{LaneRecord, Scope, alerts_key};
+use super::record::{LaneRecord, alerts_key};
 use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
 use crate::deprecated::Standalone;
 use crate::pipeline::Singles;
 use crate::saved::record::Record;
-use crate::saved::removed::is_digest;
 use crate::{Events, Integration, Policy, Subscription};
 
 /// Delivers the issues and notifications of one integration: one event at a time for each subject, repeated until it is
@@ -30,6 +31,8 @@ pub struct AlertLane {
     pub(crate) standalone: Option<Standalone>,
     /// Its record in the state.
     pub(crate) saved: Option<LaneRecord>,
+    /// Whether its filters differ from the saved ones; `None` at the first start after an upgrade.
+    pub(crate) is_edited: Option<bool>,
 }
 
 impl AlertLane {
@@ -39,6 +42,7 @@ impl AlertLane {
             subscription: subscription.limited_to(profile.kinds()),
             standalone: None,
             saved: None,
+            is_edited: Some(true),
         }
     }
 
@@ -109,7 +113,8 @@ impl AlertLane {
     /// Adds an event. The filter decides only about the first event of an episode, and a close is never the first.
     pub fn offer(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
         let is_selected = || !Stamp::of(event).closes && self.subscription.takes(self.outbox.integration(), event);
-        if !self.has(event) && !is_selected() {
+        let is_followed = self.has(event) && (Stamp::of(event).closes || self.may_receive(event));
+        if !is_followed && !is_selected() {
             return;
         }
         let offer = |standalone: &mut Standalone| standalone.offer(event, &self.subscription, &mut self.outbox, now);
@@ -163,7 +168,7 @@ impl AlertLane {
     /// Returns the next step. Events are sent once the save with their number is durable.
     pub fn next(&mut self, gate: &mut Gate, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Next {
         let wake = self.run_standalone(now);
-        match self.outbox.next(gate, durable, unsaved, now) {
+        match self.outbox.next(gate, &self.subscription, durable, unsaved, now) {
             Next::Wait(at) => Next::Wait(sooner(at, wake)),
             deliver @ Next::Deliver(..) => deliver,
         }
@@ -217,15 +222,6 @@ impl AlertLane {
         LaneRecord::new(position, self.destination().clone()).put(alerts_key(self.outbox.integration()))
     }
 
-    /// Returns the change that saves its tenant and clusters, if they are new.
-    #[doc(hidden)]
-    pub fn save_scope(&mut self) -> Option<Change> {
-        let scope = Some(Scope::of(&self.subscription));
-        let record = self.saved.as_mut().filter(|record| record.scope != scope)?;
-        record.scope = scope;
-        Some(record.put(alerts_key(self.outbox.integration())))
-    }
-
     /// Returns the deletion of all records.
     pub fn deletions(&self) -> impl Iterator<Item = Change> {
         self.outbox.deletions()
@@ -241,38 +237,6 @@ impl AlertLane {
     #[doc(hidden)]
     pub fn set_maybe_durable(&mut self, number: u64) {
         self.outbox.set_maybe_durable(number);
-    }
-
-    /// Adds the notifications and closes that wait in the lane of a former destination. The pipeline adds the open issues.
-    #[doc(hidden)]
-    pub fn take_waiting(&mut self, former: &Self, now: DateTime<Utc>) {
-        for event in former.outbox.final_events().filter(|event| !self.subscription.is_foreign(event)) {
-            // The close of a digest names issues, but not their clusters.
-            if self.subscription.has_all_clusters() || !is_digest(event) {
-                self.outbox.put_again(event, 0, now);
-            }
-        }
-    }
-
-    /// Returns whether a notification or close waits that is outside the scope of `subscription`.
-    #[doc(hidden)]
-    pub fn has_foreign(&self, subscription: &Subscription) -> bool {
-        self.outbox.final_events().any(|event| subscription.is_foreign(event))
-    }
-
-    /// Sends the open alerts that the destination may have again, like a replay. `events`: the saved events.
-    pub(crate) fn repeat_open(&mut self, events: &Events, now: DateTime<Utc>) {
-        let salt = now.timestamp_millis().unsigned_abs() | 1;
-        // A first message that still waits goes to the new address as it is.
-        let is_first = |progress: Progress<'_>| progress.pending().is_some() && progress.delivered().accepted.is_none();
-        let is_sent =
-            |progress: Progress<'_>| !progress.is_unseen() && !progress.delivered().in_digest && !is_first(progress);
-        for event in events.values() {
-            let Event::Issue(issue) = &**event else { continue };
-            if !issue.is_closed() && self.outbox.progress(issue).is_some_and(is_sent) {
-                self.outbox.put_again(event, salt, now);
-            }
-        }
     }
 
     /// Returns the issues that were sent and are not saved yet.

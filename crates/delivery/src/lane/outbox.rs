@@ -6,6 +6,7 @@
 mod agent;
 mod delivered;
 mod entry;
+mod handover;
 mod overflow;
 mod overtaking;
 mod plan;
@@ -68,6 +69,8 @@ pub(crate) struct Outbox {
     saving: Saving,
     /// The issues and groups whose [`Progress`] has changed without the pipeline, such as by the end of a call.
     progressed: Vec<IssueKey>,
+    /// The issues that the pipeline must route again, such as those that were moved into the digest.
+    rerouted: Vec<IssueKey>,
     /// The hash of the router's name, if the destination is a pager.
     agent: Option<u32>,
     /// How far the machine's clock is ahead of `now`.
@@ -99,6 +102,7 @@ impl Outbox {
             storm: Storm::default(),
             saving: Saving::default(),
             progressed: Vec::new(),
+            rerouted: Vec::new(),
             agent: None,
             clock_offset: TimeDelta::zero(),
             is_last_run: false,
@@ -133,6 +137,11 @@ impl Outbox {
     /// Returns and forgets [`progressed`](Self::progressed).
     pub(crate) fn take_progressed(&mut self) -> Vec<IssueKey> {
         std::mem::take(&mut self.progressed)
+    }
+
+    /// Returns and forgets the issues that the pipeline must route again.
+    pub(crate) fn take_rerouted(&mut self) -> Vec<IssueKey> {
+        std::mem::take(&mut self.rerouted)
     }
 
     /// Returns the number of issues and notifications that wait or are being sent.

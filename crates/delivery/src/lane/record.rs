@@ -1,12 +1,11 @@
-use std::collections::BTreeSet;
-
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::Name;
 use tidegate_store::{Position, Space};
 
+use crate::Integration;
+use crate::handover::Scope;
 use crate::saved::record::Record;
-use crate::{Integration, Subscription};
 
 /// The record of a lane: its destination, and how far it has delivered the bulk log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,19 +32,6 @@ pub(crate) struct LaneRecord {
     /// `None` in the records of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scope: Option<Scope>,
-}
-
-/// The tenant and the clusters of an integration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Scope {
-    tenant: Option<Name>,
-    clusters: BTreeSet<Name>,
-}
-
-impl Scope {
-    pub(crate) fn of(subscription: &Subscription) -> Self {
-        Self { tenant: subscription.tenant().cloned(), clusters: subscription.clusters().cloned().collect() }
-    }
 }
 
 /// Events before `until` are delivered again, with ids derived from `salt`.
@@ -82,33 +68,6 @@ impl LaneRecord {
             scope: Some(Scope::of(integration.subscription())),
             ..Self::new(Position::START, profile.destination().clone())
         }
-    }
-
-    /// Returns whether an integration has another secret address or owner, or has got a tenant or another one.
-    pub(crate) fn may_be_other_team(&self, integration: &Integration) -> bool {
-        let saved_tenant = self.scope.as_ref().and_then(|scope| scope.tenant.as_ref());
-        integration.has_other_address(self.address_hash)
-            || integration.subscription().tenant().is_some_and(|tenant| Some(tenant) != saved_tenant)
-            || self.has_other_owner(integration)
-    }
-
-    /// Returns whether an integration has other credentials and no cluster in common. One change alone is routine.
-    fn has_other_owner(&self, integration: &Integration) -> bool {
-        let clusters = Scope::of(integration.subscription()).clusters;
-        // No cluster means all clusters.
-        let is_disjoint =
-            |saved: &Scope| !clusters.is_empty() && !saved.clusters.is_empty() && clusters.is_disjoint(&saved.clusters);
-        let hashes = self.credential_hash.zip(integration.profile().credential_hash());
-        self.scope.as_ref().is_some_and(is_disjoint) && hashes.is_some_and(|(saved, new)| saved != new)
-    }
-
-    /// Returns whether an integration at its destination has the same scope, or the same secret address and a cluster in common.
-    pub(crate) fn is_same_team(&self, integration: &Integration) -> bool {
-        let Some(saved) = &self.scope else { return false };
-        let scope = Scope::of(integration.subscription());
-        let has_same_address = self.address_hash.is_some() && self.address_hash == integration.profile().address_hash();
-        let overlaps = saved.clusters.is_empty() || !saved.clusters.is_disjoint(&scope.clusters);
-        *saved == scope || (has_same_address && saved.tenant == scope.tenant && overlaps)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Selects the issues that a mute applies to.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,9 @@ pub struct MuteMatcher {
     /// The episodes. The router ends the mute once all of them are resolved.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub episodes: BTreeSet<EpisodeId>,
+    /// Those of the episodes that a muted alert only lists, each with the highest severity that stays muted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) listed: BTreeMap<EpisodeId, tidegate_event::Severity>,
 }
 
 impl MuteMatcher {
@@ -124,7 +127,7 @@ impl MuteMatcher {
         if self.episodes.is_empty() {
             return self.holds(&issue.key, labels, integration);
         }
-        self.episodes.contains(&issue.episode) && self.matches_criteria(&issue.key, labels, integration)
+        self.has_episode(issue) && self.matches_criteria(&issue.key, labels, integration)
     }
 
     fn matches_criteria(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {

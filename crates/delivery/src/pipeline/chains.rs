@@ -15,8 +15,10 @@ use tidegate_event::internal::steady_times;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Severity, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
+use super::HoldReason;
+use super::arrivals::Arrival;
 use super::decide::{closed_at, received_at};
-use super::escalations::{Step, StepHold};
+use super::escalations::Step;
 use super::timers::Timers;
 use crate::later;
 use crate::saved::record::Record;
@@ -28,8 +30,8 @@ const WINDOW: Duration = Duration::from_hours(1);
 /// How far a start can be in the future because the clock of a source is ahead. Beyond that, the clock was set back.
 const CLOCK_TOLERANCE: Duration = Duration::from_mins(1);
 
-/// The escalation of one issue, if it does not count from the start of the episode.
-#[derive(Debug, Serialize, Deserialize)]
+/// The escalation of one issue.
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Chain {
     issue: IssueKey,
     /// The earlier episodes that count, the oldest first.
@@ -43,6 +45,9 @@ pub(crate) struct Chain {
     was_inhibited: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     open: Option<OpenChain>,
+    /// The recipients with an `escalate_after` for the open episode.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    arrivals: Vec<Arrival>,
 }
 
 /// A time in which an issue was open and unacknowledged.
@@ -91,6 +96,7 @@ impl Chain {
             legacy: None,
             was_inhibited: false,
             open: None,
+            arrivals: Vec::new(),
         }
     }
 
@@ -127,6 +133,7 @@ impl Chain {
         let acknowledged_for = closed.acknowledgement().map(|given| closed.at - given.at.min(closed.at));
         let end = closed_at(closed) - acknowledged_for.unwrap_or_default();
         self.open = None;
+        self.arrivals.clear();
         self.was_inhibited = open.was_inhibited;
         if open.is_held || end <= start {
             return;
@@ -155,22 +162,22 @@ impl OpenChain {
     }
 
     /// Returns the chain after a run in which all steps have this hold.
-    fn next(mut self, hold: Option<StepHold>, restarts: bool, now: DateTime<Utc>) -> Self {
+    fn next(mut self, hold: Option<&HoldReason>, restarts: bool, now: DateTime<Utc>) -> Self {
         if restarts {
             self.restarted_at = self.restarted_at.max(Some(time::truncate(now)));
         }
         match hold {
-            Some(StepHold::Mute) => self.is_held = true,
-            Some(StepHold::Inhibition) => self.is_held |= !replace(&mut self.was_inhibited, true),
+            Some(HoldReason::Mute(_) | HoldReason::Recovered) => self.is_held = true,
+            Some(HoldReason::Inhibition(_)) => self.is_held |= !replace(&mut self.was_inhibited, true),
             _ if !replace(&mut self.is_held, false) => {}
-            Some(StepHold::Delay(end)) => self.restarted_at = Some(time::truncate(end)),
-            None => self.restarted_at = Some(time::truncate(now)),
+            Some(HoldReason::Delay(end)) => self.restarted_at = Some(time::truncate(*end)),
+            _ => self.restarted_at = Some(time::truncate(now)),
         }
         self
     }
 }
 
-/// The state of an issue before its severity has risen.
+/// The state of an issue before its severity has changed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Before {
     pub(super) severity: Severity,
@@ -205,7 +212,7 @@ impl Chains {
         self.timers = saved.timers;
     }
 
-    /// Records the state of an issue. Returns the one before if its severity has risen.
+    /// Records the state of an issue. Returns the one before if its severity has changed.
     pub(super) fn observe(&mut self, issue: &IssueEvent) -> Option<Before> {
         if issue.key.origin() != Origin::Own {
             return None;
@@ -215,7 +222,7 @@ impl Chains {
             return None;
         }
         let state = Before { severity: issue.severity, was_acknowledged: issue.acknowledgement().is_some() };
-        self.last.insert(issue.key.clone(), state).filter(|before| before.severity < issue.severity)
+        self.last.insert(issue.key.clone(), state).filter(|before| before.severity != issue.severity)
     }
 
     /// Returns the time from which `escalate_after` counts for an open issue. `restarts`: a rise begins a new chain.
@@ -229,20 +236,38 @@ impl Chains {
     ) -> DateTime<Utc> {
         let before = self.all.get(&issue.key).map_or(OpenChain::new(issue), |chain| chain.open_of(issue));
         // The first step is notified only when the problem returns, and needs its time then.
-        let hold = if before.is_held && issue.waits_to_close() { Some(StepHold::Mute) } else { shared_hold(steps) };
+        let hold =
+            if before.is_held && issue.waits_to_close() { Some(&HoldReason::Recovered) } else { shared_hold(steps) };
         let mut open = before.next(hold, restarts, now);
         if hold.is_none() && open.restarted_at.unwrap_or(received_at(issue)) > later(now, CLOCK_TOLERANCE) {
             open.restarted_at = Some(time::truncate(now));
         }
         if open != before {
-            let mut chain = self.remove(&issue.key).unwrap_or_else(|| Chain::new(&issue.key));
-            // The record has the time of the machine's clock, with which the next router starts.
-            let clock_offset = issue.at - steady_times(issue).at;
-            chain.open = Some(OpenChain { restarted_at: open.restarted_at.map(|at| at + clock_offset), ..open });
-            changes.push(chain.put(Chain::name(&issue.key)));
-            self.insert(Chain { open: Some(open), ..chain });
+            changes.push(self.update(issue, |chain| chain.open = Some(open)));
         }
         if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
+    }
+
+    pub(super) fn arrivals(&self, issue: &IssueKey) -> &[Arrival] {
+        self.all.get(issue).map_or(&[], |chain| &chain.arrivals)
+    }
+
+    /// Returns the change of the record, if the arrivals are new.
+    pub(super) fn set_arrivals(&mut self, issue: &IssueEvent, arrivals: Vec<Arrival>) -> Option<Change> {
+        (arrivals != self.arrivals(&issue.key)).then(|| self.update(issue, |chain| chain.arrivals = arrivals))
+    }
+
+    /// Changes the chain of an open issue, and returns the change of its record.
+    fn update(&mut self, issue: &IssueEvent, change: impl FnOnce(&mut Chain)) -> Change {
+        let mut chain = self.remove(&issue.key).unwrap_or_else(|| Chain::new(&issue.key));
+        change(&mut chain);
+        self.insert(chain.clone());
+        // The record has the time of the machine's clock, with which the next router starts.
+        let restart = chain.open.iter_mut().map(|open| &mut open.restarted_at);
+        for at in restart.chain(chain.arrivals.iter_mut().map(|arrival| &mut arrival.at)).flatten() {
+            *at += issue.at - steady_times(issue).at;
+        }
+        chain.put(Chain::name(&issue.key))
     }
 
     /// Keeps the time of a closed episode for the next ones, if the issue can escalate. `longest`: its longest
@@ -291,19 +316,20 @@ fn deletion(issue: &IssueKey) -> Change {
 }
 
 /// Returns the hold that stops the sorted `steps` together. A mute for one integration does not stop the others.
-fn shared_hold(steps: &[Step]) -> Option<StepHold> {
-    if steps.iter().all(|step| step.hold == Some(StepHold::Mute)) {
-        return Some(StepHold::Mute);
-    }
-    if steps.iter().all(|step| matches!(step.hold, Some(StepHold::Mute | StepHold::Inhibition))) {
-        return Some(StepHold::Inhibition);
+fn shared_hold(steps: &[Step]) -> Option<&HoldReason> {
+    if steps.iter().all(|step| matches!(step.hold, Some(HoldReason::Mute(_) | HoldReason::Inhibition(_)))) {
+        // It counts as a mute only if all steps are muted.
+        return steps
+            .iter()
+            .filter_map(|step| step.hold.as_ref())
+            .min_by_key(|hold| matches!(hold, HoldReason::Mute(_)));
     }
     let delay = steps.first()?.escalate_after;
-    let mut ends = Vec::new();
+    let mut delays = Vec::new();
     for first in steps.iter().take_while(|step| step.escalate_after == delay) {
-        if let StepHold::Delay(end) = first.hold? {
-            ends.push(end);
+        if let hold @ HoldReason::Delay(end) = first.hold.as_ref()? {
+            delays.push((end, hold));
         }
     }
-    ends.into_iter().min().map(StepHold::Delay)
+    delays.into_iter().min_by_key(|(end, _)| *end).map(|(_, hold)| hold)
 }

@@ -30,7 +30,12 @@ pub(crate) fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'
 /// Returns whether `send_resolved` lets a close be sent. It omits no close that only edits a message.
 pub(super) fn is_allowed(progress: Progress<'_>, timing: &Timing, profile: &Profile) -> bool {
     let edits_messages = profile.keeps() != Keeps::Alerts && !profile.has_separate_updates();
-    timing.send_resolved || (edits_messages && progress.delivered().receipt.is_some())
+    // A pager would add the alert for the new recipients to the old one.
+    timing.send_resolved || is_moved(progress) || (edits_messages && progress.delivered().receipt.is_some())
+}
+
+fn is_moved(progress: Progress<'_>) -> bool {
+    progress.outgoing().is_some_and(IssueEvent::is_moved)
 }
 
 fn find_needless(issue: &IssueKey, timing: &Timing, outbox: &Outbox, now: DateTime<Utc>) -> Option<EpisodeId> {
@@ -40,7 +45,7 @@ fn find_needless(issue: &IssueKey, timing: &Timing, outbox: &Outbox, now: DateTi
 
 fn is_needless(progress: Progress<'_>, timing: &Timing, profile: &Profile, now: DateTime<Utc>) -> bool {
     // An issue that the destination never saw needs no alert. A chat gets one resolved message, unless the issue was held.
-    if progress.is_unseen() && (profile.keeps() == Keeps::Alerts || progress.is_held()) {
+    if progress.is_unseen() && (profile.keeps() == Keeps::Alerts || progress.is_held() || is_moved(progress)) {
         return true;
     }
     let Some(closed) = progress.pending_close() else { return false };

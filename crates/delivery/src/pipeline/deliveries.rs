@@ -4,22 +4,22 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
-use tidegate_event::{EpisodeId, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, Severity};
 
-use super::Hold;
+use super::{Hold, HoldReason};
 use crate::lane::Progress;
 
 /// The delivery state of an open issue.
 #[doc(hidden)]
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct OpenDelivery {
     /// The severity of the last accepted event of the issue, or of its group if that event lists it.
     pub accepted: Option<Severity>,
     /// Whether the last attempt failed or was rejected.
     pub has_failed: bool,
-    /// Whether the issue is muted, inhibited or a duplicate.
-    pub is_held: bool,
+    /// Why the integration does not send the issue.
+    pub hold: Option<HoldReason>,
     /// Whether the issue is only in the digest.
     pub is_in_digest: bool,
     /// The group or digest whose events list the issue.
@@ -55,10 +55,10 @@ impl OpenDelivery {
     }
 
     /// Returns the state of an issue that has this hold, and was not attempted.
-    pub(crate) fn estimate(hold: Option<Hold<'_>>) -> Self {
+    pub(crate) fn estimate(issue: &IssueEvent, hold: Option<Hold<'_>>) -> Self {
         match hold {
-            None => Self::default(),
-            Some(Hold::Mute(_) | Hold::Inhibited(_)) => Self { is_held: true, ..Self::default() },
+            None => Self { hold: issue.waits_to_close().then_some(HoldReason::Recovered), ..Self::default() },
+            Some(hold @ (Hold::Mute(_) | Hold::Inhibited(_))) => Self { hold: HoldReason::of(hold), ..Self::default() },
             Some(Hold::Escalation(at)) => Self { escalates_at: Some(at), ..Self::default() },
             Some(_) => Self { escalates_at: Some(DateTime::<Utc>::MAX_UTC), ..Self::default() },
         }
@@ -73,7 +73,7 @@ impl OpenDeliveries {
 
     /// Returns the state of an episode: the default if the integration does not select it, or has no event for it yet.
     pub fn get(&self, episode: EpisodeId) -> OpenDelivery {
-        self.all.get(&episode).copied().unwrap_or_default()
+        self.all.get(&episode).cloned().unwrap_or_default()
     }
 
     /// Returns the open members of a group, also the held ones; none for a group of another integration.
@@ -95,7 +95,11 @@ impl OpenDeliveries {
     pub fn shifted(mut self, offset: TimeDelta) -> Self {
         for delivery in self.all.values_mut() {
             let due = delivery.due.as_mut().map(|(Due::First(at) | Due::Next(at))| at);
-            for at in delivery.escalates_at.iter_mut().chain(due) {
+            let end = match &mut delivery.hold {
+                Some(HoldReason::Delay(end) | HoldReason::AfterDuplicate(end)) => Some(end),
+                _ => None,
+            };
+            for at in delivery.escalates_at.iter_mut().chain(due).chain(end) {
                 *at = at.checked_add_signed(offset).unwrap_or(*at);
             }
         }
@@ -110,7 +114,7 @@ impl OpenDeliveries {
     pub fn add_earlier_delivery(&mut self, episode: EpisodeId) {
         let is_working = self.error.is_none();
         let delivery = self.entry(episode);
-        if delivery.is_held || (is_working && !delivery.has_failed) {
+        if delivery.hold.is_some() || (is_working && !delivery.has_failed) {
             delivery.accepted.get_or_insert(Severity::Critical);
         }
     }

@@ -8,35 +8,47 @@ use chrono::{DateTime, SubsecRound, Utc};
 use tidegate_event::internal::Kind;
 use tidegate_event::{EpisodeId, IssueKey, Severity};
 
+use super::HoldReason;
 use crate::lane::Progress;
 use crate::later;
 
 /// Whether an issue is held as a duplicate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Duplicate {
     No,
-    Covered,
+    /// The destination has or gets an alert for this issue.
+    Covered(IssueKey),
     /// The other alert has closed. The hold ends at this time.
     Until(DateTime<Utc>),
 }
 
 impl Duplicate {
-    /// Returns the state after a check. `is_covered`: the destination has or gets another alert about the incident.
-    pub(super) fn next(self, issue: &IssueKey, is_covered: bool, now: DateTime<Utc>) -> Self {
+    /// Returns the state after a check. `cover`: the issue of another alert about the incident.
+    pub(super) fn next(&self, issue: &IssueKey, cover: Option<IssueKey>, now: DateTime<Utc>) -> Self {
+        if let Some(cover) = cover {
+            return Self::Covered(cover);
+        }
         let end = match self {
-            _ if is_covered => return Self::Covered,
             Self::No => return Self::No,
-            Self::Covered => {
+            Self::Covered(_) => {
                 Kind::of(issue).and_then(|kind| kind.incident).map_or(now, |incident| now + incident.outlasts)
             }
-            Self::Until(end) => end,
+            Self::Until(end) => *end,
         };
         if now < end { Self::Until(end) } else { Self::No }
     }
 
+    pub(super) fn reason(&self) -> Option<HoldReason> {
+        match self {
+            Self::No => None,
+            Self::Covered(cover) => Some(HoldReason::Duplicate(cover.clone())),
+            Self::Until(end) => Some(HoldReason::AfterDuplicate(*end)),
+        }
+    }
+
     /// Returns the time of the next check: the next full second, so that one run checks all duplicates.
-    pub(super) fn next_check(self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
-        (self != Self::No).then(|| later(now.trunc_subsecs(0), Duration::from_secs(1)))
+    pub(super) fn next_check(&self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        (*self != Self::No).then(|| later(now.trunc_subsecs(0), Duration::from_secs(1)))
     }
 }
 

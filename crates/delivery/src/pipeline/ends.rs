@@ -20,6 +20,9 @@ pub(super) struct Ends {
     /// The time of the end that closes the group. A member that fires resets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     last_at: Option<DateTime<Utc>>,
+    /// Whether a member of the last event has moved to other recipients.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_moved: bool,
     #[serde(skip)]
     has_changed: bool,
     #[serde(skip)]
@@ -55,6 +58,20 @@ impl Ends {
         }
         self.last_at = last_at;
         self.has_changed = true;
+    }
+
+    pub(super) fn has_moved(&self) -> bool {
+        self.has_moved
+    }
+
+    pub(super) fn set_moved(&mut self, has_moved: bool) {
+        self.has_changed |= std::mem::replace(&mut self.has_moved, has_moved) != has_moved;
+    }
+
+    /// Removes the closed members from later messages.
+    pub(super) fn clear(&mut self) {
+        self.has_changed |= !self.alerts.is_empty();
+        self.alerts.clear();
     }
 
     /// Records that a member fires.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
+use super::HoldReason;
 use super::timers::Timers;
 use crate::later;
 
@@ -36,20 +37,13 @@ pub(super) enum Wait {
 }
 
 /// An integration that selects an issue.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(super) struct Step {
+    /// Its index among the recipients.
+    pub(super) recipient: usize,
     pub(super) escalate_after: Duration,
-    pub(super) hold: Option<StepHold>,
+    pub(super) hold: Option<HoldReason>,
     pub(super) delivery: StepDelivery,
-}
-
-/// Why a step cannot send an issue.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum StepHold {
-    Mute,
-    Inhibition,
-    /// The delay after one of these, with its end.
-    Delay(DateTime<Utc>),
 }
 
 /// Whether a step has an issue at its present severity.
@@ -130,11 +124,19 @@ impl Wait {
 
 impl<'a> Escalation<'a> {
     /// Creates the escalation of an issue through sorted `steps`. A step does not wait if the one before it has failed.
-    pub(super) fn new(since: DateTime<Utc>, steps: &'a [Step], now: DateTime<Utc>) -> Self {
+    ///
+    /// `is_own` selects the steps whose failure counts. Those of other tenants do not.
+    pub(super) fn new(
+        since: DateTime<Utc>,
+        steps: &'a [Step],
+        is_own: impl Fn(&Step) -> bool,
+        now: DateTime<Utc>,
+    ) -> Self {
         let mut escalation = Self { since, steps, skipped: Duration::ZERO };
-        for failed in steps.iter().filter(|step| step.delivery == StepDelivery::Failed) {
+        for failed in steps.iter().filter(|step| step.delivery == StepDelivery::Failed && is_own(step)) {
             if escalation.has_reached(failed.escalate_after, now) {
-                escalation.skipped = escalation.next(failed.escalate_after).unwrap_or(escalation.skipped);
+                let next = steps.iter().find(|step| step.escalate_after > failed.escalate_after && is_own(step));
+                escalation.skipped = next.map_or(escalation.skipped, |next| next.escalate_after);
             }
         }
         escalation

@@ -1,5 +1,7 @@
 //! One group: its members, and its own episode.
 
+mod handover;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +16,7 @@ use super::decide::{
 };
 use super::ends::Ends;
 use super::group_text::Capacity;
-use super::listings::Listings;
+use super::listings::{Listing, Listings};
 use super::members::{Members, Response};
 use super::thread::{Placement, Sending, Thread, advance};
 use super::{Due, Effects, as_issue, closes, group_text};
@@ -32,6 +34,8 @@ pub(super) struct Group {
     /// The last event; `None` until the first message is due.
     pub(super) last: Option<IssueEvent>,
     pub(super) ends: Ends,
+    /// The members that have moved out since the last decision, with their former listings.
+    departed: Vec<(IssueKey, Listing)>,
     /// Whether the destination tracks each member.
     pub(super) is_whole: bool,
     /// The time of the next message, unless that is due already.
@@ -56,6 +60,7 @@ impl Group {
             listings: Listings::default(),
             last: None,
             ends: Ends::default(),
+            departed: Vec::new(),
             is_whole: false,
             due: None,
             first_due: None,
@@ -84,6 +89,9 @@ impl Group {
             effects.changes.extend(self.listings.expire(&issue.key));
         }
         self.listings.follow(issue, &mut effects.changes);
+        effects
+            .changes
+            .extend(placement.address.and_then(|address| self.listings.set_address(&issue.key, address, is_held)));
         let keeps_end = placement.is_unannounced && !placement.is_held && self.members.has_reportable_end(&issue.key);
         let before = self.members.remove(&issue.key);
         self.members.insert(event, placement);
@@ -173,6 +181,7 @@ impl Group {
             self.listings.confirm(&mut effects.changes);
         }
         self.follow_clock(outbox.clock_offset);
+        self.hand_over(outbox, random, now, effects);
         advance(&mut GroupThread { group: self, random, effects }, outbox, now)
     }
 
@@ -314,6 +323,7 @@ impl Group {
         if self.last.as_ref().is_some_and(is_same) && !self.has_unlisted_news() {
             return false;
         }
+        self.ends.set_moved(false);
         self.listings.list(&self.members, event.episode, event.sequence, accepted, &mut effects.changes);
         effects.events.push(event.clone());
         self.last = Some(event);
@@ -359,7 +369,12 @@ impl Group {
             self.write_event(random, 0, now, effects);
             self.queue(Purpose::Open, outbox, now);
         }
-        let Some(closed) = self.closing(random, now, effects) else { return };
+        if let Some(closed) = self.closing(random, now, effects) {
+            self.queue_close(closed, outbox, now, effects);
+        }
+    }
+
+    fn queue_close(&self, closed: IssueEvent, outbox: &mut Outbox, now: DateTime<Utc>, effects: &mut Effects) {
         outbox.put(&Arc::new(closed.clone().into()), now);
         outbox.plan(&closed, Some(Plan::at_once(Purpose::Close)), now);
         // The members have waited for these times already.

@@ -1,6 +1,6 @@
 //! The message about a group.
 
-use tidegate_event::internal::is_permanent;
+use tidegate_event::internal::{is_permanent, saved, with_source_labels};
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 
 use super::members::Members;
@@ -13,6 +13,7 @@ const FIRING: usize = 1_500;
 const CLOSED: usize = 500;
 /// The most lines of a list.
 const LINES: usize = 20;
+const DESELECTED: &str = "The remaining alerts are no longer sent here";
 
 /// The most alerts that an event of a group lists. There is a limit because each event is saved whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +53,23 @@ pub(super) fn group_labels(group: &IssueKey) -> Labels {
     retain(group.labels(), |name, _| !name.starts_with("__"))
 }
 
+/// Returns the values of `group_by` that only an edit changes.
+fn fixed_labels(group: &IssueKey) -> Labels {
+    retain(&group_labels(group), |name, _| &**name != "severity")
+}
+
+/// Returns whether a member still has the labels of its group.
+pub(super) fn fits(group: &IssueKey, member: &IssueEvent) -> bool {
+    let labels = member.label_view();
+    fixed_labels(group).iter().all(|(name, value)| labels.value(name) == Some(value))
+}
+
+/// Returns the source labels among the labels that the firing members share.
+fn source_labels(members: &Members, shared: &Labels) -> Labels {
+    let first = members.firing().next();
+    retain(shared, |name, _| first.is_some_and(|first| saved(&first.key).source_labels.value(name).is_some()))
+}
+
 /// Converts a member that has closed.
 pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
     let mut alert = GroupedAlert::from(member);
@@ -76,7 +94,12 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
         let annotations = first.map(|alert| alert.annotations.clone()).unwrap_or_default();
         (labels, retain(&annotations, |name, value| is_shared(|alert| &alert.annotations, name, value)))
     });
-    let labels = retain(&labels, |name, value| is_shared(|alert| &alert.labels, name, value));
+    // Recipients depend on these labels, so a member that has changed teams must not remove them.
+    let of_sources = source_labels(members, &labels);
+    let of_all = retain(&labels, |name, value| is_shared(|alert| &alert.labels, name, value));
+    let parts = [fixed_labels(key), of_sources, of_all];
+    let labels: Labels =
+        parts.iter().flat_map(Labels::iter).map(|(name, value)| (name.clone(), value.clone())).collect();
     let (summary, cause, remedy) = match members.firing().next() {
         Some(only) if members.firing_count() == 1 && ended.is_empty() => {
             (only.summary.clone(), cause_of_one(key, only), only.remedy.clone())
@@ -115,6 +138,7 @@ fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
 
 fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String {
     let count = match (members.firing_count(), ended) {
+        (0, _) if members.has_deselected() => DESELECTED.to_owned(),
         (0, _) if members.held_count() > 0 => "Only muted or inhibited alerts are left".to_owned(),
         (0, [only]) => return only.summary.clone(),
         (0, _) => "All alerts closed".to_owned(),
@@ -129,7 +153,7 @@ fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String 
 fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations: &Labels) -> String {
     // The labels come first: they distinguish the lines, and a line may be cut.
     let line = |state: &str, own: &Labels, summary: &str| {
-        let own = list(&retain(own, |name, _| &**name != "severity" && labels.value(name).is_none()));
+        let own = list(&retain(own, |name, value| &**name != "severity" && labels.value(name) != Some(value)));
         let separator = if own.is_empty() { "" } else { ", " };
         text::line(&format!("- {state}{separator}{own}: {summary}"), LINE)
     };
@@ -172,6 +196,7 @@ fn describe_digest(key: &IssueKey, members: &Members, ended: &[GroupedAlert], se
         lines(members.firing().map(line), count, FIRING + CLOSED)
     };
     let (summary, cause) = match count {
+        0 if members.has_deselected() => (DESELECTED.to_owned(), "The other issues of the list are closed."),
         0 if members.held_count() > 0 => {
             ("Only muted issues are left".to_owned(), "The other issues of the list are closed.")
         }
@@ -183,7 +208,8 @@ fn describe_digest(key: &IssueKey, members: &Members, ended: &[GroupedAlert], se
         ),
     };
     let remedy = "Look for a common cause first, such as the network or a shared disk.".into();
-    Content { key: key.clone(), severity, summary, cause: format!("{cause}{list}"), remedy }
+    let labels = members.shared().map(|(shared, _)| source_labels(members, &shared)).unwrap_or_default();
+    Content { key: with_source_labels(key.clone(), labels), severity, summary, cause: format!("{cause}{list}"), remedy }
 }
 
 /// Returns the word before an open member in a list.

@@ -16,6 +16,7 @@ use super::members::Members;
 use super::thread::Placement;
 use super::timers::Timers;
 use super::{Effects, OpenDeliveries, OpenDelivery, as_issue, group_text};
+use crate::handover::Address;
 use crate::lane::{Outbox, Progress};
 use crate::{Integration, Timing};
 
@@ -71,7 +72,7 @@ impl Groups {
         }
     }
 
-    /// Returns whether a message has listed an issue. It then stays in that group.
+    /// Returns whether a message has listed an issue.
     pub(super) fn lists(&self, member: &IssueKey) -> bool {
         self.of_member.get(member).is_some_and(|id| self.all[*id].listings.contains(member))
     }
@@ -121,8 +122,11 @@ impl Groups {
 
     /// Returns the group of a member, or else the one with the `identity`.
     fn find(&self, member: &IssueKey, identity: Option<&IssueKey>) -> Option<&Group> {
-        let id = self.of_member.get(member).or_else(|| self.by_identity.get(identity?))?;
-        Some(&self.all[*id])
+        Some(&self.all[self.position(member, identity)?])
+    }
+
+    fn position(&self, member: &IssueKey, identity: Option<&IssueKey>) -> Option<usize> {
+        self.of_member.get(member).or_else(|| self.by_identity.get(identity?)).copied()
     }
 
     /// Returns the delivery states of the members. It looks up no member, because there may be very many.
@@ -169,9 +173,7 @@ impl Groups {
         let Some(issue) = as_issue(event) else { return };
         let routed = identity.as_ref().and_then(|identity| self.by_identity.get(identity)).copied();
         let current = self.of_member.get(&issue.key).copied();
-        // A member of a digest follows its audience.
-        let has_other_digest = identity.as_ref().is_some_and(group_text::is_digest) && routed != current;
-        let stays = issue.is_closed() || (self.lists(&issue.key) && !has_other_digest);
+        let stays = issue.is_closed() || self.lists(&issue.key);
         let id = match (current.filter(|_| stays), routed, identity) {
             (None, ..) if issue.is_closed() => return,
             (Some(id), ..) | (None, Some(id), _) => id,
@@ -204,6 +206,37 @@ impl Groups {
         self.by_key.insert(identity.clone(), id);
         self.by_identity.insert(identity, id);
         id
+    }
+
+    /// Takes an issue out of the group that lists it, if its present route leads to other recipients.
+    pub(super) fn follow_route(
+        &mut self,
+        issue: &IssueEvent,
+        identity: Option<&IssueKey>,
+        address: Option<Address>,
+        integration: &Integration,
+        effects: &mut Effects,
+    ) {
+        let Some(id) = self.position(&issue.key, identity) else { return };
+        self.all[id].is_whole = self.is_whole;
+        if self.all[id].loses(issue, identity, address, integration) {
+            self.of_member.remove(&issue.key);
+            self.all[id].move_out(&issue.key, effects);
+            self.marked.insert(id);
+        }
+    }
+
+    /// Returns whether only a former key has received the group of a member.
+    pub(super) fn is_inherited(&self, member: &IssueKey, outbox: &Outbox) -> bool {
+        self.find(member, None).and_then(|group| group.progress(outbox)).is_some_and(|it| it.delivered().is_inherited)
+    }
+
+    /// Removes and returns the open groups that a handover has dropped from the outbox.
+    pub(super) fn take_abandoned(&mut self, outbox: &Outbox) -> Vec<Group> {
+        let abandoned = self.all.iter().filter(|(_, group)| group.last.is_some() && group.progress(outbox).is_none());
+        let ids: BTreeSet<usize> = abandoned.map(|(id, _)| id).collect();
+        self.of_member.retain(|_, id| !ids.contains(id));
+        ids.into_iter().map(|id| self.delete(id)).collect()
     }
 
     /// Removes an issue from its group, if it has one.
@@ -257,12 +290,13 @@ impl Groups {
         }
     }
 
-    fn delete(&mut self, id: usize) {
+    fn delete(&mut self, id: usize) -> Group {
         let group = self.all.remove(id);
         self.by_key.remove(&group.key);
         if let Some(identity) = &group.identity {
             self.by_identity.remove(identity);
         }
+        group
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {

@@ -89,6 +89,10 @@ impl Holds {
         self.mutes.iter().rfind(|mute| is_for_groups(mute) && mute.matcher.matches(group, integration))
     }
 
+    pub(super) fn mute(&self, id: &Name) -> Option<&Mute> {
+        self.mutes.iter().find(|mute| mute.id == *id)
+    }
+
     /// Returns the active mutes.
     pub fn mutes(&self) -> &[Mute] {
         &self.mutes

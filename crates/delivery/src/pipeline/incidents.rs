@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::internal::{Kind, saved};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
-
-use crate::Integration;
+use tidegate_event::internal::Kind;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Resource, Severity};
 
 /// The open issues that can have duplicates.
 #[derive(Debug, Clone, Default)]
@@ -50,39 +48,9 @@ impl Incidents {
 
     /// Returns the acknowledged issue that covers an issue.
     pub(super) fn acknowledged_cover(&self, issue: &IssueEvent) -> Option<&IssueKey> {
-        let Some(cover) = find_cover(issue, |key| self.acknowledged.get(key).copied()) else {
-            let incident = Some(shared_incident(&issue.key)?);
-            let severe = self.acknowledged.iter().filter(|(_, (_, severity))| *severity >= issue.severity);
-            return severe.map(|(key, _)| key).find(|key| shared_incident(key) == incident);
-        };
+        let cover = find_cover(issue, |key| self.acknowledged.get(key).copied())?;
         self.acknowledged.get_key_value(&cover).map(|(key, _)| key)
     }
-}
-
-/// The cluster and the ID of an incident that issues of one kind share.
-pub(super) type SharedIncident = (Option<Name>, Name);
-
-pub(super) fn shared_incident(issue: &IssueKey) -> Option<SharedIncident> {
-    saved(issue).incident.clone().map(|id| (issue.resource().cluster.clone(), id))
-}
-
-/// Adds the `open` issues that a single one lists in its message, unless they are more severe or have other recipients.
-pub fn with_listed<'a>(
-    mut issues: Vec<IssueEvent>,
-    open: impl IntoIterator<Item = &'a IssueEvent>,
-    integrations: &[Integration],
-) -> Vec<IssueEvent> {
-    let [shown] = issues.as_slice() else { return issues };
-    let incident @ Some(_) = shared_incident(&shown.key) else { return issues };
-    let is_listed = |other: &&IssueEvent| {
-        shared_incident(&other.key) == incident
-            && other.episode != shown.episode
-            && other.severity <= shown.severity
-            && integrations.iter().all(|one| one.recipients_of(other) == one.recipients_of(shown))
-    };
-    let listed: Vec<_> = open.into_iter().filter(is_listed).cloned().collect();
-    issues.extend(listed);
-    issues
 }
 
 /// Returns an issue of another kind about the same incident, of at least the same severity. `look_up` returns the episode and

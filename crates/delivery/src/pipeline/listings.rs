@@ -9,6 +9,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_store::{Change, Space};
 
 use super::members::Members;
+use crate::handover::Address;
 use crate::saved::record::Record;
 
 /// The start of the record names.
@@ -30,6 +31,9 @@ pub(super) struct Listing {
     /// The first event with that severity, and the severity that the destination showed before it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     previous: Option<(u32, Severity)>,
+    /// The channel or the responders that the member has selected. Earlier versions did not save them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) address: Option<Address>,
     /// When the member has ended. Its own record has that.
     #[serde(skip)]
     pub(super) ended_at: Option<DateTime<Utc>>,
@@ -41,7 +45,7 @@ impl Record for Listing {
 
 impl Listing {
     pub(super) fn new(group: EpisodeId, member: EpisodeId, since: u32) -> Self {
-        Self { group, member, since, until: None, severity: None, previous: None, ended_at: None }
+        Self { group, member, since, until: None, severity: None, previous: None, address: None, ended_at: None }
     }
 
     /// Returns the severity of the member in an event, which is the last accepted one or later; `None` if it is not listed.
@@ -58,7 +62,7 @@ impl Listing {
         } else {
             self.severity_in(accepted).map(|shown| (sequence, shown))
         };
-        Self { severity, previous, ..Self::new(self.group, member.episode, self.since) }
+        Self { severity, previous, address: self.address, ..Self::new(self.group, member.episode, self.since) }
     }
 
     pub(super) fn is_in(&self, sequence: u32) -> bool {
@@ -147,6 +151,18 @@ impl Listings {
         }
     }
 
+    /// Records the present address of a member, unless a lower severity or a hold keeps it at another one.
+    pub(super) fn set_address(&mut self, member: &IssueKey, address: Address, is_held: bool) -> Option<Change> {
+        let listing = self.all.get_mut(member)?;
+        let has_risen = !is_held && listing.severity < Some(address.severity);
+        let is_there = has_risen || listing.address.is_none_or(|saved| saved.hash == address.hash);
+        (is_there && listing.address.replace(address) != Some(address)).then(|| listing.save())
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&IssueKey, &Listing)> {
+        self.all.iter()
+    }
+
     /// Makes a member new if it fires. It stays in the group.
     pub(super) fn expire(&mut self, member: &IssueKey) -> Option<Change> {
         let listing = self.all.get_mut(member)?;
@@ -203,7 +219,8 @@ impl Listings {
                     before.continued(issue, sequence, accepted)
                 }
                 (Some(issue), _) => {
-                    Listing { severity: Some(issue.severity), ..Listing::new(group, issue.episode, sequence) }
+                    let address = members.address(&member);
+                    Listing { severity: Some(issue.severity), address, ..Listing::new(group, issue.episode, sequence) }
                 }
                 (None, Some(before)) => Listing { until: before.until.or(Some(sequence)), ..before },
                 (None, None) => continue,

@@ -12,6 +12,7 @@ use super::as_issue;
 use super::decide::needs_attention;
 use super::thread::Placement;
 use super::timers::Timers;
+use crate::handover::Address;
 
 #[derive(Debug, Default)]
 pub(super) struct Members {
@@ -30,6 +31,9 @@ pub(super) struct Members {
     /// The firing members that a later step waits for, each with the latest time for its first message.
     deadlines: HashMap<IssueKey, DateTime<Utc>, FixedState>,
     by_deadline: Timers<IssueKey>,
+    /// The members that the integration no longer selects.
+    deselected: BTreeSet<IssueKey>,
+    addresses: HashMap<IssueKey, Address, FixedState>,
     labels: Counts,
     annotations: Counts,
 }
@@ -75,6 +79,8 @@ impl Members {
     pub(super) fn insert(&mut self, event: &Arc<Event>, placement: &Placement) {
         let Some(issue) = as_issue(event) else { return };
         self.all.insert(issue.key.clone(), (issue.episode, (!placement.holds_member()).then_some(issue.severity)));
+        self.deselected.extend(placement.is_deselected.then(|| issue.key.clone()));
+        self.addresses.extend(placement.address.map(|address| (issue.key.clone(), address)));
         if placement.holds_member() {
             let response = Response { acknowledgement: issue.acknowledgement().cloned(), mute: placement.mute.clone() };
             if response.acknowledgement.is_some() || response.mute.is_some() {
@@ -84,7 +90,7 @@ impl Members {
         }
         self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
         self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
-        self.unattended += usize::from(needs_attention(issue));
+        self.unattended += usize::from(needs_attention(issue) && !placement.is_deselected);
         self.labels.add(&issue.label_view());
         self.annotations.add(issue.key.annotations());
         if let Some(deadline) = placement.deadline {
@@ -96,6 +102,8 @@ impl Members {
     /// Removes a member. Returns its last event if it was firing.
     pub(super) fn remove(&mut self, key: &IssueKey) -> Option<Arc<Event>> {
         let (_, severity) = self.all.remove(key)?;
+        let is_deselected = self.deselected.remove(key);
+        self.addresses.remove(key);
         self.responses.remove(key);
         self.unannounced.remove(key);
         self.forget_deadline(key);
@@ -105,7 +113,7 @@ impl Members {
         if let Some(given) = issue.acknowledgement() {
             self.acknowledged.remove(&(given.at, key.clone()));
         }
-        self.unattended -= usize::from(needs_attention(issue));
+        self.unattended -= usize::from(needs_attention(issue) && !is_deselected);
         self.labels.remove(&issue.label_view());
         self.annotations.remove(issue.key.annotations());
         Some(event)
@@ -135,6 +143,31 @@ impl Members {
             acknowledgement: acknowledgements.into_iter().flatten().max_by_key(|given| given.at).cloned(),
             mute: responses.first().filter(|_| is_muted).and_then(|first| first.mute.clone()),
         }
+    }
+
+    pub(super) fn contains(&self, key: &IssueKey) -> bool {
+        self.all.contains_key(key)
+    }
+
+    pub(super) fn address(&self, key: &IssueKey) -> Option<Address> {
+        self.addresses.get(key).copied()
+    }
+
+    pub(super) fn is_deselected(&self, key: &IssueKey) -> bool {
+        self.deselected.contains(key)
+    }
+
+    /// Holds the members that the integration no longer selects, so that a new alert does not list them.
+    pub(super) fn hold_deselected(&mut self) {
+        let placement = Placement { is_held: true, is_deselected: true, ..Placement::default() };
+        let firing: Vec<IssueKey> = self.deselected.iter().filter(|key| !self.is_held(key)).cloned().collect();
+        for key in &firing {
+            self.remove(key).iter().for_each(|event| self.insert(event, &placement));
+        }
+    }
+
+    pub(super) fn has_deselected(&self) -> bool {
+        !self.deselected.is_empty()
     }
 
     pub(super) fn is_held(&self, key: &IssueKey) -> bool {

@@ -1,47 +1,27 @@
 //! The steps of the pipeline for one integration.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod path;
+mod streams;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::Kind;
-use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
+use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, text};
 
+pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
-use super::escalations::{Escalation, Escalations, FAILING_FOR, Step, StepDelivery, StepHold, Wait};
-use super::groups::Groups;
-use super::incidents::shared_incident;
-use super::releases::Releases;
-use super::saved::close_abandoned;
-use super::{
-    Due, Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Placement, Selection, Singles, as_issue, closes, is_group,
-};
+use super::escalations::{Escalation, FAILING_FOR, Step, StepDelivery, Wait};
+use super::services::shared_incident;
+use super::{Effects, Hold, HoldReason, Holds, Placement, RecipientState, Singles, as_issue, closes, is_group};
 use crate::deprecated::Standalone;
 use crate::lane::Progress;
 use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later};
 
 /// The most values of the label `severity` that are logged for missing a route.
 const MAX_LOGGED_SEVERITIES: usize = 100;
-
-/// The state of the pipeline for one integration: its single issues, its groups, and the issues that it holds back.
-#[derive(Debug)]
-pub struct RecipientState {
-    pub(super) singles: Singles,
-    pub(super) groups: Groups,
-    pub(super) releases: Releases,
-    pub(super) escalations: Escalations,
-    /// The [failure](Recipient::failure) of the integration in the last run.
-    pub(super) failure: (bool, bool),
-    /// The ends of listed members from before a restart. They follow the open members in the first run.
-    pub(super) ended: Vec<Arc<Event>>,
-    /// Whether the destination may have open issues that the lane lacks, from a router that could not save.
-    pub(super) may_know: bool,
-    /// The values of the label `severity` that have missed a route, and were logged.
-    pub(super) logged_severities: BTreeSet<Name>,
-}
 
 /// An integration with its lane and its state, for [`Pipeline::run`](super::Pipeline::run).
 #[derive(Debug)]
@@ -52,139 +32,6 @@ pub struct Recipient<'a> {
     is_failing: bool,
     /// Whether it fails only by rejections. They count for the rejected issues, and for its own `sink-unavailable`.
     is_rejecting: bool,
-}
-
-/// The way of an issue to one integration.
-pub(super) struct Path {
-    selection: Selection,
-    /// The key that its route gives its group.
-    identity: Option<IssueKey>,
-    is_grouped: bool,
-    hold: Option<StepHold>,
-    /// The note about its mute, if the sink shows such notes.
-    mute: Option<Name>,
-}
-
-impl Path {
-    fn new(selection: Selection, identity: Option<IssueKey>, is_grouped: bool) -> Self {
-        Self { selection, identity, is_grouped, hold: None, mute: None }
-    }
-
-    pub(super) fn escalate_after(&self) -> Duration {
-        self.selection.timing.escalate_after
-    }
-}
-
-impl RecipientState {
-    /// Continues the single issues of a restored lane.
-    #[doc(hidden)]
-    pub fn resume(&mut self, singles: Singles) {
-        self.singles = singles.without_groups();
-    }
-
-    /// Applies changed routes. The next run must include all open issues.
-    pub fn configure(&mut self, integration: &Integration, ledger: &Ledger) {
-        self.groups.assign(integration, ledger);
-    }
-
-    /// Returns whether its integration has an open issue, or may select it.
-    pub(super) fn concerns(&self, issue: &IssueEvent, lane: &AlertLane) -> bool {
-        lane.subscription.covers_issue(&issue.key)
-            || lane.has_issue(&issue.key, issue.episode)
-            || self.groups.contains(&issue.key)
-            || self.escalations.get(&issue.key).is_some()
-    }
-
-    /// Ends `group_wait` and `group_interval`, also for later events, because no later router will have this state.
-    pub fn end_waits(&mut self, lane: &mut AlertLane) {
-        lane.outbox.is_last_run = true;
-        self.singles.timers.expire();
-        self.groups.timers.expire();
-    }
-
-    /// Returns the number of issues and notifications that a stop leaves undelivered, without the edits that are not due yet.
-    pub fn undelivered(&self, lane: &AlertLane, now: DateTime<Utc>) -> usize {
-        let updates = lane.outbox.last_episodes().filter(|progress| progress.is_later_update(now)).count();
-        lane.waiting().saturating_sub(updates) + self.lost_escalations(lane)
-    }
-
-    /// Returns the number of issues that wait for `escalate_after`, if no later router will send them.
-    pub fn lost_escalations(&self, lane: &AlertLane) -> usize {
-        if lane.outbox.is_last_run { self.escalations.scheduled().count() } else { 0 }
-    }
-
-    /// Returns the last events of the open groups.
-    pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
-        self.groups.open().map(|(last, _)| last)
-    }
-
-    /// Returns the open groups with their present acknowledgement. A destination that cannot edit gets no event for its end.
-    pub fn present_groups(&self) -> impl Iterator<Item = IssueEvent> {
-        self.groups.open().map(|(last, members)| last.clone().with_acknowledgement(members.acknowledgement().cloned()))
-    }
-
-    /// Returns the last events of the firing members of a group.
-    pub fn members(&self, group: EpisodeId) -> impl Iterator<Item = &IssueEvent> {
-        self.groups.open().filter(move |(last, _)| last.episode == group).flat_map(|(_, members)| members.firing())
-    }
-
-    /// Returns the members that the destination shows for a group, each with the severity shown. They can be held or closed.
-    pub fn shown_members(&self, group: EpisodeId, lane: &AlertLane) -> Vec<(&IssueKey, Severity)> {
-        let Some(group) = self.open_groups().find(|last| last.episode == group) else { return Vec::new() };
-        let with_severity = |member| Some((member, self.groups.shown_severity(member, &lane.outbox)?));
-        self.groups.listed(&group.key).filter_map(with_severity).collect()
-    }
-
-    /// Returns the delivery states of the open issues.
-    #[doc(hidden)]
-    pub fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {
-        let mut deliveries = self.groups.deliveries(&lane.outbox);
-        for progress in lane.outbox.last_episodes() {
-            self.add_single(deliveries.entry(progress.episode()), progress);
-        }
-        for episode in self.releases.with_hold() {
-            deliveries.entry(episode).is_held = true;
-        }
-        for (episode, at) in self.escalations.times() {
-            deliveries.entry(episode).escalates_at = Some(at);
-        }
-        deliveries
-    }
-
-    /// Like [`deliveries`](Self::deliveries), for one issue.
-    #[doc(hidden)]
-    pub fn delivery(&self, issue: &IssueEvent, lane: &AlertLane) -> OpenDelivery {
-        let mut delivery = self.groups.delivery(issue, &lane.outbox);
-        if let Some(progress) = lane.outbox.progress(issue) {
-            self.add_single(&mut delivery, progress);
-        }
-        delivery.is_held |= self.releases.has_hold(issue.episode);
-        delivery.escalates_at = self.escalations.get(&issue.key).map(Wait::end);
-        delivery
-    }
-
-    /// Adds the progress of an issue that has its own entry in the outbox.
-    fn add_single(&self, delivery: &mut OpenDelivery, progress: Progress<'_>) {
-        if progress.delivered().in_digest {
-            delivery.is_in_digest = true;
-        } else {
-            // The delay after a hold does not count.
-            let has_no_hold = || progress.key().and_then(|key| self.singles.has_hold(key)) == Some(false);
-            let due = progress.first_due().map(Due::First);
-            *delivery =
-                OpenDelivery { is_held: progress.is_held() && has_no_hold(), due, ..OpenDelivery::of(progress) };
-        }
-    }
-
-    /// Returns the episodes that `escalate_after` holds, each with the time of its escalation.
-    pub fn escalations(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
-        self.escalations.times()
-    }
-
-    /// Closes the groups, because the integration is removed or has another destination. Nobody receives these events.
-    pub fn close_groups(&mut self, random: &mut Random, now: DateTime<Utc>) -> Effects {
-        close_abandoned(std::mem::take(&mut self.groups).into_all(), random, now)
-    }
 }
 
 impl<'a> Recipient<'a> {
@@ -205,6 +52,14 @@ impl<'a> Recipient<'a> {
         self
     }
 
+    pub(super) fn integration(&self) -> &Integration {
+        self.integration
+    }
+
+    pub(super) fn is_upgraded(&self) -> bool {
+        self.state.is_upgraded
+    }
+
     /// Returns whether it fails, and whether it does so for all issues.
     fn failure(&self) -> (bool, bool) {
         (self.is_failing, self.is_failing && !self.is_rejecting)
@@ -222,7 +77,7 @@ impl<'a> Recipient<'a> {
         if has_new_failure {
             marked.extend(self.state.escalations.scheduled().cloned());
         }
-        marked.extend(self.lane.outbox.take_digested());
+        marked.extend(self.lane.outbox.take_rerouted());
         marked.extend(self.lane.standalone.iter_mut().flat_map(Standalone::take_marked));
         marked
     }
@@ -256,18 +111,30 @@ impl<'a> Recipient<'a> {
     }
 
     /// Returns the position of the integration in the escalation of an issue; `None` if it is not a part of that.
-    pub(super) fn step(&self, issue: &IssueEvent, path: Option<&Path>, now: DateTime<Utc>) -> Option<Step> {
+    pub(super) fn step(
+        &self,
+        recipient: usize,
+        issue: &IssueEvent,
+        path: Option<&Path>,
+        now: DateTime<Utc>,
+    ) -> Option<Step> {
         if self.is_subject_of(issue) && self.is_failing {
             // It never selects this issue, but would be its step if it worked.
             let route = self.integration.subscription().route(self.integration.policy(), issue);
             return Some(Step {
+                recipient,
                 escalate_after: route.timing.escalate_after,
                 hold: None,
                 delivery: StepDelivery::Failed,
             });
         }
-        let path = path?;
-        Some(Step { escalate_after: path.escalate_after(), hold: path.hold, delivery: self.delivery(issue, path, now) })
+        let path = path.filter(|path| path.is_selected)?;
+        Some(Step {
+            recipient,
+            escalate_after: path.escalate_after(),
+            hold: path.hold.clone(),
+            delivery: self.delivery(issue, path, now),
+        })
     }
 
     fn delivery(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> StepDelivery {
@@ -316,7 +183,10 @@ impl<'a> Recipient<'a> {
         effects: &mut Effects,
     ) -> Option<Path> {
         self.log_missed_route(issue);
-        let mut path = self.select(issue, now)?;
+        let Some(mut path) = self.select(issue, now, effects) else {
+            effects.changes.extend(self.state.releases.forget(issue.episode));
+            return None;
+        };
         self.hold(holds, issue, &mut path, now, effects);
         Some(path)
     }
@@ -349,9 +219,18 @@ impl<'a> Recipient<'a> {
     ) {
         let Some(issue) = as_issue(event) else { return };
         let before = self.state.escalations.forget(&issue.key);
+        self.state.holds.remove(&issue.episode);
         let Some(path) = path else { return };
-        let Some(wait) = escalation.and_then(|escalation| self.wait(holds, issue, &path, escalation, before, now))
-        else {
+        let wait = escalation.and_then(|escalation| self.wait(holds, issue, &path, escalation, before, now));
+        let hold = match &path.hold {
+            _ if issue.is_closed() => None,
+            None | Some(HoldReason::Delay(_)) if issue.waits_to_close() && wait.is_none() => {
+                Some(HoldReason::Recovered)
+            }
+            hold => hold.clone(),
+        };
+        self.state.holds.extend(hold.map(|hold| (issue.episode, hold)));
+        let Some(wait) = wait else {
             let deadline =
                 escalation.and_then(|escalation| escalation.deadline(path.escalate_after(), received_at(issue)));
             return self.group(event, path, deadline, now, effects);
@@ -376,56 +255,15 @@ impl<'a> Recipient<'a> {
         if delay.is_zero() || self.has_alert(issue, path.identity.as_ref(), now) {
             return None;
         }
-        if holds.suspension(issue).is_some_and(|hold| !self.is_of_other_team(&hold, issue)) {
+        if holds.suspension(issue).is_some() {
             return Some(Wait::Suspended(escalation.due(delay)));
         }
         if !escalation.has_reached(delay, now) {
             return Some(Wait::Due(escalation.due(delay)));
         }
         let is_queued = self.lane.has_issue(&issue.key, issue.episode) || self.state.groups.contains(&issue.key);
-        let end = match (before, shared_incident(&issue.key).and_then(|_| Kind::of(&issue.key)?.incident)) {
-            (Some(Wait::EarlierStep(end)), _) => end,
-            // The earlier steps hold it for this time after the acknowledged alert has closed.
-            (Some(Wait::Suspended(_)), Some(incident)) => later(now + incident.outlasts, FAILING_FOR),
-            _ => later(now, FAILING_FOR),
-        };
+        let end = if let Some(Wait::EarlierStep(end)) = before { end } else { later(now, FAILING_FOR) };
         (escalation.has_pending_before(delay) && !is_queued && now < end).then_some(Wait::EarlierStep(end))
-    }
-
-    /// Returns whether a hold is the acknowledgement of another subscription, which has other recipients here.
-    fn is_of_other_team(&self, hold: &Hold<'_>, issue: &IssueEvent) -> bool {
-        let Hold::Duplicate(cover) = hold else { return false };
-        let cover = IssueEvent { key: IssueKey::clone(cover), ..issue.clone() };
-        cover.key.kind() == issue.key.kind()
-            && self.integration.recipients_of(&cover) != self.integration.recipients_of(issue)
-    }
-
-    /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
-    /// message, so that it is open exactly once.
-    fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<Path> {
-        let integration = self.integration;
-        let kept = || integration.subscription().route(integration.policy(), issue);
-        if self.lane.digest().contains(&issue.episode) {
-            return Some(Path::new(kept(), Some(integration.digest_of(issue)), true));
-        }
-        let has_left = || !integration.select(issue).is_ok_and(|selection| selection.group.is_none());
-        let has_hold = self.state.singles.has_hold(&issue.key) == Some(true);
-        if has_hold && closes::find_unsent(&issue.key, &self.lane.outbox).is_some() && has_left() {
-            closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
-        }
-        if self.lane.has_issue(&issue.key, issue.episode) {
-            return Some(Path::new(kept(), None, false));
-        }
-        let is_listed = self.state.groups.lists(&issue.key);
-        let Ok(selection) = integration.select(issue) else {
-            if !is_listed {
-                self.state.groups.remove(&issue.key);
-            }
-            return is_listed.then(|| Path::new(kept(), None, true));
-        };
-        let identity = integration.group_key(&selection);
-        let is_grouped = is_listed || identity.is_some();
-        Some(Path::new(selection, identity, is_grouped))
     }
 
     /// Adds the hold of an issue to its path.
@@ -437,15 +275,16 @@ impl<'a> Recipient<'a> {
         let delay = timing.group_interval.unwrap_or(timing.group_wait);
         let releases = &mut self.state.releases;
         let is_held = releases.is_held(issue, reason.is_some(), delay, now, &mut effects.changes);
-        path.hold = match reason {
-            Some(Hold::Mute(mute)) => {
-                path.mute =
-                    self.lane.outbox.profile().has_mute_notes().then(|| format!("Muted {}", mute.describe()).into());
-                Some(StepHold::Mute)
-            }
-            Some(_) => Some(StepHold::Inhibition),
-            None => is_held.then(|| StepHold::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay))),
-        };
+        if path.hold.is_some() {
+            return;
+        }
+        if let Some(Hold::Mute(mute)) = reason {
+            path.mute =
+                self.lane.outbox.profile().has_mute_notes().then(|| format!("Muted {}", mute.describe()).into());
+        }
+        let delay =
+            is_held.then(|| HoldReason::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay)));
+        path.hold = reason.and_then(HoldReason::of).or(delay);
     }
 
     /// Passes an issue to its group, or treats it as a single one.
@@ -465,10 +304,23 @@ impl<'a> Recipient<'a> {
         let recipients = shared_incident(&issue.key)
             .filter(|_| self.integration.alerts_people())
             .and_then(|_| self.integration.recipients_of(issue));
-        let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline, recipients };
+        let placement = Placement {
+            timing,
+            is_held,
+            is_unannounced,
+            mute: path.mute,
+            deadline,
+            recipients,
+            is_deselected: !path.is_selected,
+            address: path.address,
+        };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
-            return self.put_single(event, placement, now);
+            self.put_single(event, placement, now);
+            if path.needs_own_id || self.has_passed_on(issue) {
+                self.lane.outbox.use_own_id(issue);
+            }
+            return;
         }
         if placement.holds_member() && self.state.groups.delivery(issue, &self.lane.outbox).accepted.is_some() {
             effects.held_members.push((issue.key.clone(), self.integration.name().clone()));
@@ -488,11 +340,19 @@ impl<'a> Recipient<'a> {
             // Only its route or its hold may have changed.
             Some(progress) if progress.has(issue) => {}
             None if issue.is_closed() => return,
-            None if self.state.may_know => {
+            None if self.state.may_know && !issue.waits_to_close() && shared_incident(&issue.key).is_none() => {
                 outbox.assume_seen(issue);
                 outbox.put(event, now);
             }
             _ => Singles::put(event, &placement.timing, outbox, now),
+        }
+        // A recovered issue would not be sent to the new recipients, so it ends at the old address.
+        if let Some(address) = placement.address.filter(|_| !issue.waits_to_close()) {
+            let saved = outbox.progress(issue).and_then(|progress| progress.delivered().address);
+            if self.integration.has_moved(issue, saved, Some(address)) {
+                outbox.start_move(event, now);
+            }
+            outbox.set_address(issue, address);
         }
         self.state.singles.update(event, placement, outbox, now);
     }
@@ -501,12 +361,15 @@ impl<'a> Recipient<'a> {
     pub(super) fn decide(
         &mut self,
         holds: &Holds,
+        ledger: &Ledger,
         random: &mut Random,
         durable: u64,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
         self.state.may_know = false;
+        self.state.is_upgraded = false;
+        self.pass_on_settled(holds, ledger, now);
         for event in std::mem::take(&mut self.state.ended) {
             let path = as_issue(&event).and_then(|member| self.route(holds, member, now, effects));
             self.process(holds, &event, path, None, now, effects);

@@ -92,19 +92,15 @@ impl Releases {
         is_held
     }
 
+    /// Forgets an issue that the integration does not receive. Returns the deletion of its record, if it has one.
+    pub(super) fn forget(&mut self, episode: EpisodeId) -> Option<Change> {
+        self.held.remove(&episode)?.released_at?;
+        Some(Change::delete(ReleaseRecord::SPACE, format!("{}{episode}", self.prefix)))
+    }
+
     /// Returns the start of the delay of an issue, while it lasts.
     pub(super) fn released_at(&self, episode: EpisodeId) -> Option<DateTime<Utc>> {
         self.held.get(&episode)?.released_at
-    }
-
-    /// Returns whether an episode is muted or inhibited now.
-    pub(super) fn has_hold(&self, episode: EpisodeId) -> bool {
-        self.held.get(&episode).is_some_and(|held| held.has_hold)
-    }
-
-    /// Returns the episodes that are muted or inhibited now.
-    pub(super) fn with_hold(&self) -> impl Iterator<Item = EpisodeId> {
-        self.held.iter().filter(|(_, held)| held.has_hold).map(|(episode, _)| *episode)
     }
 
     /// Returns the issues whose delay has passed.

@@ -1,6 +1,6 @@
 //! Restores the open groups after a restart.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
@@ -154,7 +154,10 @@ impl SavedGroups {
             escalations: Escalations::default(),
             failure: (false, false),
             ended: Vec::new(),
-            may_know,
+            holds: HashMap::default(),
+            // After an edit, the issues that the lane lacks are new to it.
+            may_know: may_know && lane.is_edited != Some(true),
+            is_upgraded: lane.is_edited.is_none(),
             logged_severities: BTreeSet::new(),
         };
         for (_, mut saved) in self.groups.extract_if(.., |episode, saved| lane.has_issue(&saved.group.key, *episode)) {

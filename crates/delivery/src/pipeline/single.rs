@@ -90,7 +90,7 @@ impl Thread for Single {
                     has_changed: progress.pending().is_some(),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
-                    needs_attention: needs_attention(issue),
+                    needs_attention: needs_attention(issue) && !self.placement.is_deselected,
                 }
             }
             _ => Situation::Held { acknowledgement, mute: self.mute() },

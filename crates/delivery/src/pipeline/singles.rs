@@ -9,11 +9,12 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::decide::{closed_at, returns_in_time};
 use super::duplicates::{Duplicate, open_alert};
-use super::incidents::{SharedIncident, find_cover, shared_incident};
+use super::incidents::find_cover;
+use super::services::{SharedIncident, shared_incident};
 use super::single::Single;
 use super::thread::{Placement, Thread as _};
 use super::timers::Timers;
-use super::{as_issue, closes, is_group};
+use super::{HoldReason, as_issue, closes, is_group};
 use crate::Events;
 use crate::lane::{Outbox, Progress, Subject};
 use crate::{Subscription, Timing, sooner};
@@ -126,9 +127,14 @@ impl Singles {
         }
     }
 
-    /// Returns whether a mute or an inhibition holds an issue; `None` if it is no single issue.
-    pub(super) fn has_hold(&self, issue: &IssueKey) -> Option<bool> {
-        self.all.get(issue).map(|single| single.placement.is_held)
+    /// Returns the hold of an issue that is a duplicate.
+    pub(super) fn duplicate(&self, issue: &IssueKey) -> Option<HoldReason> {
+        self.all.get(issue)?.duplicate.reason()
+    }
+
+    /// Returns the latest event of an issue.
+    pub(super) fn latest(&self, issue: &IssueKey) -> Option<&IssueEvent> {
+        self.all.get(issue)?.last()
     }
 
     /// Returns whether the destination may have an alert for an open issue: its own, or one that it continues.
@@ -158,23 +164,25 @@ impl Singles {
     fn update_hold(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
         let progress = outbox.episodes(issue).last();
         let unsent = progress.and_then(Progress::unsent);
-        let is_covered = unsent.is_some_and(|unsent| self.is_covered(unsent, outbox));
+        let cover = unsent.and_then(|unsent| self.cover(unsent, outbox));
         let Some(single) = self.all.get_mut(issue) else { return };
-        single.duplicate = single.duplicate.next(issue, is_covered, now);
+        single.duplicate = if unsent.is_some() { single.duplicate.next(issue, cover, now) } else { Duplicate::No };
         // A problem that has ended while it was held needs no resolved message either.
         let stays_held = unsent.is_some() && single.waits_to_close() && progress.is_some_and(Progress::was_held);
         let is_held = single.placement.is_held || single.duplicate != Duplicate::No || stays_held;
         outbox.set_held(issue, is_held, now);
-        self.set_unheld(issue, !is_held);
+        // An alert that its integration no longer selects would not remind anyone.
+        let can_cover = !is_held && !single.placement.is_deselected;
+        self.set_unheld(issue, can_cover);
     }
 
-    /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
-    fn is_covered(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
+    /// Returns the issue of another alert about the incident that the destination has or gets, of at least the same severity.
+    fn cover(&self, issue: &IssueEvent, outbox: &Outbox) -> Option<IssueKey> {
         let alert = |other: &IssueKey| {
             let waits_to_close = self.all.get(other).is_some_and(Single::waits_to_close);
             open_alert(outbox.episodes(other).last().filter(|_| !waits_to_close)?)
         };
-        let shared_alert = |member: &IssueKey| {
+        let first_stream = |member: &IssueKey| {
             let own = self.all.get(member).filter(|own| !own.placement.is_held && !own.waits_to_close())?;
             let last = own.last().filter(|last| !last.is_closed())?;
             own.placement.recipients?;
@@ -183,11 +191,11 @@ impl Singles {
                 let recipients = self.all.get(other).and_then(|other| other.placement.recipients);
                 *other != member && (recipients.is_none() || recipients == own.placement.recipients)
             };
-            let others = self.unheld.get(&shared_incident(&last.key)?)?.iter().filter(has_same_recipients);
-            others.filter_map(alert).find(|(_, severity)| *severity >= last.severity)
+            let mut others = self.unheld.get(&shared_incident(&last.key)?)?.iter().filter(has_same_recipients);
+            others.find(|other| alert(other).is_some_and(|(_, severity)| severity >= last.severity))
         };
-        find_cover(issue, |other| alert(other).or_else(|| shared_alert(other))).is_some()
-            || shared_alert(&issue.key).is_some()
+        find_cover(issue, |other| alert(other).or_else(|| alert(first_stream(other)?)))
+            .or_else(|| first_stream(&issue.key).cloned())
     }
 
     /// Drops the needless closes of an issue, plans its next delivery, and sets its timer.

@@ -6,13 +6,14 @@ use tidegate_event::{IssueEvent, Name};
 use super::closes;
 use super::decide::{Decision, Limits, Situation, decide, reminder_due};
 use crate::Timing;
+use crate::handover::Address;
 use crate::lane::{Outbox, Purpose};
 
 /// The results of the earlier stages for one issue in one integration.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Placement {
     pub(crate) timing: Timing,
-    /// Whether a mute or an inhibition holds it, or the delay after one.
+    /// Whether it has a [hold](super::HoldReason) before the check for duplicates.
     pub(crate) is_held: bool,
     /// Whether it is a member that has recovered before the destination has accepted it with its severity.
     pub(crate) is_unannounced: bool,
@@ -22,6 +23,10 @@ pub(crate) struct Placement {
     pub(crate) deadline: Option<DateTime<Utc>>,
     /// The hash of its route and audience, if it shares an incident with other issues of its kind.
     pub(crate) recipients: Option<u64>,
+    /// Whether the integration has its alert, but no longer selects it.
+    pub(crate) is_deselected: bool,
+    /// Its channel or responders, if it is selected and the sink has any.
+    pub(crate) address: Option<Address>,
 }
 
 impl Placement {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{EpisodeId, IssueEvent, IssueState, Name, figure, text};
 
 use crate::pipeline::Due;
-use crate::{About, Attempt, Hold, Holds, Integration, OpenDelivery};
+use crate::{About, Attempt, Hold, HoldReason, Holds, Integration, OpenDelivery};
 
 /// The most characters of a saved reason.
 const LONGEST_REASON: usize = 300;
@@ -54,6 +54,9 @@ pub struct Standing {
     /// The time of the earliest escalation, of the message that it waits for, or of the first delivery.
     #[serde(skip)]
     pub at: Option<DateTime<Utc>>,
+    /// The hold of an open issue, with its end if that is a time.
+    #[serde(skip)]
+    pub hold: Option<(HoldReason, Option<DateTime<Utc>>)>,
     /// The number of further issues.
     #[serde(skip)]
     pub others: usize,
@@ -64,14 +67,15 @@ impl Stage {
     pub(super) fn of(
         integration: &Integration,
         issue: &IssueEvent,
-        delivery: OpenDelivery,
+        delivery: &OpenDelivery,
         is_failing: bool,
         holds: &Holds,
     ) -> Self {
+        let is_delayed = matches!(delivery.hold, Some(HoldReason::Delay(_)));
         // A failed update does not count once the issue was delivered with its severity.
         if delivery.accepted >= Some(issue.severity) || (issue.is_closed() && delivery.accepted.is_some()) {
             Self::Delivered
-        } else if delivery.is_held {
+        } else if delivery.hold.is_some() && !is_delayed {
             // People have the alert, and only its higher severity is held.
             if delivery.accepted.is_some() { Self::Delivered } else { Self::Held }
         } else if delivery.has_failed {
@@ -80,9 +84,7 @@ impl Stage {
             if issue.is_closed() || holds.suspension(issue).is_some() { Self::Skipped } else { Self::Escalating }
         } else if delivery.accepted.is_none() && integration.select(issue).is_err() {
             Self::Excluded
-        } else if issue.waits_to_close() {
-            if delivery.accepted.is_some() { Self::Delivered } else { Self::Held }
-        } else if is_failing && delivery.due.is_none() {
+        } else if is_failing && delivery.due.is_none() && !is_delayed {
             Self::Failing
         } else if issue.is_closed() {
             Self::Skipped
@@ -94,7 +96,16 @@ impl Stage {
 
 impl Standing {
     pub(crate) fn new(integration: &Name, stage: Stage) -> Self {
-        Self { integration: integration.clone(), stage, reason: None, mute: None, group: None, at: None, others: 0 }
+        Self {
+            integration: integration.clone(),
+            stage,
+            reason: None,
+            mute: None,
+            group: None,
+            at: None,
+            hold: None,
+            others: 0,
+        }
     }
 
     pub(super) fn with_reason(self, reason: &str) -> Self {
@@ -105,17 +116,29 @@ impl Standing {
     pub fn of(
         integration: &Integration,
         issue: &IssueEvent,
-        delivery: OpenDelivery,
+        delivery: &OpenDelivery,
         error: Option<&str>,
         holds: &Holds,
     ) -> Self {
         let stage = Stage::of(integration, issue, delivery, error.is_some(), holds);
         let mut standing = Self { group: delivery.group, ..Self::new(integration.name(), stage) };
+        standing.hold = delivery.hold.clone().map(|hold| {
+            let end = hold.end(holds);
+            (hold, end)
+        });
+        match (stage, &delivery.hold) {
+            (Stage::Held, Some(HoldReason::Mute(id))) => standing.mute = Some(id.clone()),
+            (Stage::Waiting, Some(HoldReason::Delay(end))) => standing.at = Some(*end),
+            _ => {}
+        }
+        let hold = || delivery.hold.as_ref().map(|hold| hold.describe(holds));
         standing.reason = match stage {
+            Stage::Delivered if standing.is_deselected() && !issue.is_closed() => hold(),
             Stage::Delivered | Stage::Waiting | Stage::Failing if delivery.accepted < Some(issue.severity) => {
                 let earlier = delivery.accepted.map(|severity| format!("last notified at severity {severity}"));
                 let error = error.map(|error| text::line(error, LONGEST_REASON));
                 let cause = match (stage, delivery.due) {
+                    (Stage::Waiting, _) if delivery.hold.is_some() => hold(),
                     (Stage::Waiting, Some(due)) => Some(standing.wait_for(due, error)),
                     _ => error.filter(|_| stage == Stage::Failing),
                 };
@@ -125,7 +148,7 @@ impl Standing {
                 standing.at = delivery.escalates_at;
                 standing.at.map(|at| Hold::Escalation(at).to_string())
             }
-            Stage::Held => Some(standing.find_hold(issue, holds)),
+            Stage::Held => hold(),
             Stage::Skipped if !issue.is_closed() => holds.suspension(issue).map(|hold| hold.to_string()),
             Stage::Skipped if delivery.escalates_at.is_some() => {
                 let end = if issue.acknowledgement().is_some() { "was acknowledged" } else { "closed" };
@@ -136,6 +159,11 @@ impl Standing {
             _ => None,
         };
         standing
+    }
+
+    /// Returns whether the integration has the alert, but only gets its resolution.
+    pub fn is_deselected(&self) -> bool {
+        matches!(self.hold, Some((HoldReason::Deselected(_), _)))
     }
 
     /// Returns the reason for a wait, and sets its time. `error`: why the integration does not work.
@@ -149,21 +177,8 @@ impl Standing {
         format!("{reason} at {}{}", figure::time(at), failure.unwrap_or_default())
     }
 
-    /// Returns the reason for a hold, and sets its mute.
-    fn find_hold(&mut self, issue: &IssueEvent, holds: &Holds) -> String {
-        match holds.reason(issue, &self.integration) {
-            Some(hold @ Hold::Mute(mute)) => {
-                self.mute = Some(mute.id.clone());
-                hold.to_string()
-            }
-            Some(hold @ Hold::Inhibited(_)) => hold.to_string(),
-            _ if issue.waits_to_close() => "it has recovered, and is sent only if the problem returns".to_owned(),
-            _ => "its group is muted, another alert covers the same incident, or the problem has ended".to_owned(),
-        }
-    }
-
     /// Adds an issue with the same stage.
-    pub(super) fn add(&mut self, delivery: OpenDelivery) {
+    pub(super) fn add(&mut self, delivery: &OpenDelivery) {
         self.others += 1;
         self.group = self.group.filter(|group| delivery.group == Some(*group));
         if self.stage == Stage::Escalating && delivery.escalates_at < self.at {

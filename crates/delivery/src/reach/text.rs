@@ -64,6 +64,8 @@ impl fmt::Display for Reach {
             None if self.is_closed => "Nobody was notified.".to_owned(),
             None => "Nobody has been notified.".to_owned(),
         }];
+        let former = self.with_stage(Stage::Delivered).filter(|one| one.is_deselected());
+        sentences.extend(former.map(|one| self.sentence("No longer routed to", one)));
         sentences.extend(self.with_stage(Stage::Failing).map(|one| self.sentence("Failed for", one)));
         let (due, later): (Vec<_>, Vec<_>) = self.with_stage(Stage::Waiting).partition(|one| one.at.is_none());
         sentences.extend(self.names(due.into_iter()).map(|names| format!("Next: {names}.")));

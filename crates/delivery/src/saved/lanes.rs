@@ -6,6 +6,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use tidegate_store::{Change, EventLog, Space, StateStore, StoreError};
 
+use crate::handover::Handover;
 use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
 use crate::pipeline::Singles;
 use crate::saved::logs::end_of;
@@ -26,7 +27,7 @@ pub struct SavedLanes {
     pub letters: Vec<DeadLetter>,
     /// Whether the integration had this destination before.
     pub is_known: bool,
-    /// Whether the integration had another destination before.
+    /// Whether the integration had another destination or owner before.
     pub is_moved: bool,
 }
 
@@ -83,7 +84,6 @@ impl SavedLanes {
         let name = integration.name();
         let profile = integration.profile();
         let prefix = format!("{name}/");
-        let address_hash = profile.address_hash();
         let new = || LaneRecord::of(integration);
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
@@ -94,7 +94,7 @@ impl SavedLanes {
         if saved.is_some() {
             removed.remove(name);
         } else if let Some((lane, renamed)) = removed.take_over(state, integration, changes).await? {
-            saved = Some(LaneRecord { address_hash: lane.address_hash, ..new() });
+            saved = Some(LaneRecord { address_hash: lane.address_hash, scope: lane.scope, ..new() });
             records = renamed;
             is_changing = true;
         }
@@ -102,37 +102,21 @@ impl SavedLanes {
             || AlertLane::new(name.clone(), integration.subscription().clone(), profile, integration.policy());
         let mut alerts = new_lane();
         let mut singles = Singles::default();
-        let mut queued = records.iter().filter_map(|(key, _)| events.get(key.strip_prefix(&prefix)?));
-        // Another key with the same scope is a rotation. With another scope, it is another team.
-        let is_moved = saved.as_ref().is_some_and(|saved| {
-            saved.destination != *profile.destination()
-                || integration.has_new_recipient
-                || (saved.may_be_other_team(integration)
-                    && queued.any(|event| integration.subscription().is_foreign(event)))
-        });
+        let is_moved = saved.as_ref().is_some_and(|saved| !Handover { saved, integration }.continues());
         let is_known = saved.is_some() && !is_moved;
-        if let Some(saved) = saved.filter(|_| is_known) {
+        if is_known {
             let (restored, unreadable) = alerts.restore(&records, events, now);
             singles = restored;
             for error in unreadable {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
-            let has_new_address = address_hash.is_some() && address_hash != saved.address_hash;
-            // The records of earlier versions have no hash.
-            if has_new_address && saved.address_hash.is_some() {
-                tracing::info!(integration = %name, "the key or URL has changed; sending the open issues again");
-                alerts.repeat_open(events, now);
-            }
-            let credential_hash = profile.credential_hash().or(saved.credential_hash);
-            let has_new_credentials = credential_hash != saved.credential_hash;
-            let record = LaneRecord { address_hash: address_hash.or(saved.address_hash), credential_hash, ..saved };
-            if is_changing || has_new_address || has_new_credentials {
-                changes.push(record.put(alerts_key(name)));
+            alerts.saved = saved;
+            changes.extend(alerts.hand_over(integration, events.values().cloned(), now));
+            if is_changing {
+                changes.extend(alerts.saved.as_ref().map(|record| record.put(alerts_key(name))));
                 alerts.outbox.save_all();
             }
-            alerts.saved = Some(record);
-            changes.extend(alerts.save_scope());
         } else {
             // The alerts in another destination stay as they are, but the events that wait for it go to this one.
             if is_moved {

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
+use crate::handover::Handover;
 use crate::lane::{ISSUES, LaneRecord, Stamp, Subject, alerts_key, read_episode};
 use crate::saved::reader::owner;
 use crate::saved::record::Record;
@@ -32,12 +33,13 @@ impl Removed {
     }
 
     fn has_address_of(&self, other: &Integration) -> bool {
-        self.lane.destination == *other.profile().destination() && !other.has_other_address(self.lane.address_hash)
+        let handover = Handover { saved: &self.lane, integration: other };
+        !handover.has_new_destination() && !handover.has_new_key()
     }
 
     fn has_heir(&self, record: &str, integrations: &[Integration]) -> bool {
         let mut heirs = integrations.iter().filter(|one| self.has_address_of(one));
-        self.events.get(record).is_some_and(|event| heirs.any(|heir| !heir.subscription().is_foreign(event)))
+        self.events.get(record).is_some_and(|event| heirs.any(|heir| heir.subscription().covers(event)))
     }
 
     /// Returns the deliveries that an integration with another name may continue: those to its address, within its scope.
@@ -46,17 +48,17 @@ impl Removed {
             return BTreeSet::new();
         }
         let clusters = heir.subscription().without_routes();
-        let is_same_team = self.lane.is_same_team(heir);
+        let is_same_team = Handover { saved: &self.lane, integration: heir }.is_renamed();
         let (own, foreign): (Vec<_>, Vec<_>) = self.events.iter().partition(|(record, event)| {
-            !heir.subscription().is_foreign(event)
-                || (self.unrouted.contains(*record) && (is_same_team || !clusters.is_foreign(event)))
+            heir.subscription().covers(event)
+                || (self.unrouted.contains(*record) && (is_same_team || clusters.covers(event)))
         });
         let has_digest = is_same_team || foreign.is_empty();
         own.into_iter().filter(|(_, event)| has_digest || !is_digest(event)).map(|(name, _)| name.clone()).collect()
     }
 }
 
-pub(crate) fn is_digest(event: &Event) -> bool {
+fn is_digest(event: &Event) -> bool {
     matches!(event, Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST)
 }
 

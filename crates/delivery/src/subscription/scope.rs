@@ -2,12 +2,14 @@
 //!
 //! A queue that passes to another name or address must not leave the scope. Severities and mutes do not count for that.
 
+use std::collections::BTreeSet;
+
 use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNUSABLE, TENANT_LABEL, saved};
 use tidegate_event::{Event, IssueKey, Labels, Name, Origin, Severity};
 
 use crate::{
     ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, SINK_UNAVAILABLE,
-    STANDBY_MISSING, STORE_FAILING, Subscription,
+    STANDBY_MISSING, STORE_FAILING, Subscription, is_group,
 };
 
 /// Failures of agents, detectors, integrations and stores concern all clusters.
@@ -24,10 +26,27 @@ const GENERAL_KINDS: [&str; 9] = [
 ];
 
 impl Subscription {
-    /// Returns whether an event is outside the scope. A digest never is, because its members have records of their own.
-    #[doc(hidden)]
-    pub fn is_foreign(&self, event: &Event) -> bool {
-        !match event {
+    /// Returns whether everything that an event names is known to be in the scope.
+    pub(crate) fn may_read(&self, event: &Event) -> bool {
+        // A digest names issues, but not their labels.
+        let lacks_labels = matches!(event, Event::Issue(issue)
+            if is_group(&issue.key) && issue.key.group().is_none_or(|content| content.alerts.is_empty()));
+        if lacks_labels { self.has_all_clusters() && self.routes.is_empty() } else { self.covers(event) }
+    }
+
+    /// Returns whether a failure of `other` concerns the same people: both have the same tenant and a cluster in common.
+    pub(crate) fn backs_up(&self, other: &Self) -> bool {
+        self.tenant == other.tenant && self.shares_cluster(&other.clusters)
+    }
+
+    /// Returns whether it selects one of `clusters`. An empty list stands for all.
+    pub(crate) fn shares_cluster(&self, clusters: &BTreeSet<Name>) -> bool {
+        self.clusters.is_empty() || clusters.is_empty() || !self.clusters.is_disjoint(clusters)
+    }
+
+    /// Returns whether an event is in the scope. A digest always is, because its members have records of their own.
+    pub(crate) fn covers(&self, event: &Event) -> bool {
+        match event {
             Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => true,
             Event::Issue(issue) if issue.key.origin() == Origin::Group => self.covers_group(&issue.key),
             Event::Issue(issue) => {

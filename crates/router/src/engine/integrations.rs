@@ -108,6 +108,11 @@ impl Integrations {
         Ok((integrations, deletions))
     }
 
+    /// Records that this start has changed the labels of open issues.
+    pub(super) fn set_relabelled(&mut self) {
+        self.all.values_mut().for_each(|state| state.pipeline.set_relabelled());
+    }
+
     pub(super) fn end_start(&mut self) {
         self.removed.end_start();
     }
@@ -392,7 +397,7 @@ impl Integrations {
         let standing = |state: &IntegrationState| {
             let delivery = state.pipeline.delivery(event, &state.alerts);
             let error = if delivery.accepted.is_some() { None } else { state.error() };
-            Standing::of(&state.integration, event, delivery, error.as_deref(), self.pipeline.holds())
+            Standing::of(&state.integration, event, &delivery, error.as_deref(), self.pipeline.holds())
         };
         self.all.values().map(standing).collect()
     }

@@ -29,6 +29,7 @@ use tidegate_delivery::{
     record_downtime, store_error as failed,
 };
 use tidegate_detect::internal::CoverageTracker;
+use tidegate_detect::internal::omit_stalled_streams;
 use tidegate_detect::{
     ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
@@ -364,6 +365,7 @@ impl Issues {
     pub(super) fn add_problems(&self, events: &mut [IssueEvent]) {
         for event in events.iter_mut().filter(|event| event.is_closed() || event.is_recovered()) {
             set_problem(event, self.recaps.problem(event.episode));
+            omit_stalled_streams(event, &self.ledger);
         }
     }
 

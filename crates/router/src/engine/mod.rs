@@ -19,6 +19,7 @@ mod listeners;
 mod mutes;
 mod reconfigure;
 mod requests;
+mod services;
 mod sources;
 mod start;
 mod storage;
@@ -65,6 +66,8 @@ pub(crate) struct Engine {
     is_takeover: bool,
     /// Whether the state ends with the process.
     is_volatile: bool,
+    /// Whether a stopped service or a mute has changed since the last run of the pipeline.
+    has_service_change: bool,
 }
 
 /// The receiving ends of the handle.
@@ -203,6 +206,7 @@ impl Engine {
         for event in effects.events.iter().chain(&effects.group_events) {
             self.storage.add(self.issues.record(event, self.integrations.standings_at_close(event)));
             self.mutes.observe(event);
+            self.has_service_change |= services::is_stream(event);
             self.integrations.keep_for_absent(event);
         }
         for (member, integration) in &effects.held_members {
@@ -228,6 +232,7 @@ impl Engine {
 
     /// Starts all writes and deliveries that are possible now. Returns when something else is due.
     fn act(&mut self) -> Instant {
+        self.cover_listed_streams();
         // Before the write, so that its results are saved with the issues that have caused them.
         let (effects, next_run) =
             self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clocks.steady.now());
@@ -354,5 +359,14 @@ impl Engine {
         let configured = Configured { keys, resources: self.sources.resources() };
         self.history.remove(&self.issues.dropped_resources(&configured.resources), &configured.resources);
         self.step(|engine| engine.issues.close_orphans(configured));
+        self.relabel();
+    }
+
+    fn relabel(&mut self) {
+        let effects = self.issues.relabel(self.is_takeover);
+        if !effects.events.is_empty() {
+            self.integrations.set_relabelled();
+        }
+        self.apply(effects);
     }
 }

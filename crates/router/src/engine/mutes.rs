@@ -10,7 +10,7 @@ use tidegate_event::{EpisodeId, IssueEvent, Name};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use crate::handle::{EpisodeMute, MuteChange};
-use crate::{Mute, MuteWindow, RouterError, RouterErrorKind, Silence};
+use crate::{Integration, Mute, MuteWindow, RouterError, RouterErrorKind, Silence};
 
 /// How long an expired silence is listed, as in Alertmanager.
 const RETENTION: TimeDelta = TimeDelta::days(5);
@@ -53,7 +53,7 @@ impl MuteChange {
         }
     }
 
-    fn added(&self) -> Option<&Mute> {
+    pub(super) fn added(&self) -> Option<&Mute> {
         match self {
             Self::Add(mute) => Some(mute),
             Self::End(..) => None,
@@ -176,6 +176,28 @@ impl Mutes {
         mute.end = mute.end.min(now);
         mute.created_at = now;
         self.expire(&mute)
+    }
+
+    /// Extends the mutes of stopped services to the `streams` that their alerts list. Returns the changes to save.
+    pub(super) fn add_listed_streams(
+        &mut self,
+        streams: &[&IssueEvent],
+        integrations: &[&Integration],
+        is_changing: impl Fn(&Name) -> bool,
+    ) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for mute in self.saved.values_mut().filter(|mute| !mute.matcher.episodes.is_empty() && !is_changing(&mute.id)) {
+            if mute.matcher.add_listed_streams(streams, integrations) {
+                self.active.iter_mut().filter(|active| active.id == mute.id).for_each(|active| active.clone_from(mute));
+                changes.push(mute.save());
+            }
+        }
+        changes
+    }
+
+    /// Returns the active mutes, the earliest end first.
+    pub(super) fn active(&self) -> &[Mute] {
+        &self.active
     }
 
     /// Records an event. A close may end the mute of its episode.

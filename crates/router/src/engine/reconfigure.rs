@@ -28,6 +28,19 @@ impl Engine {
         Ok(())
     }
 
+    /// Adds or replaces integrations, up to the first failure. The error has the number of those before it.
+    pub(super) async fn configure(&mut self, integrations: Vec<Integration>) -> Result<(), (usize, RouterError)> {
+        for (index, integration) in integrations.into_iter().enumerate() {
+            let result = if self.integrations.contains(integration.name()) {
+                self.replace_integration(integration).await
+            } else {
+                self.add_integration(integration).await
+            };
+            result.map_err(|error| (index, error))?;
+        }
+        Ok(())
+    }
+
     fn record_integration(&mut self, integration: &Integration) {
         self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
         self.storage.add(self.additions.add(Added::Integration(integration.name()), integration.has_batch_lane()));

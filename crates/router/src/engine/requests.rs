@@ -28,6 +28,12 @@ impl Engine {
                 self.update_demand();
                 drop(reply.send(result));
             }
+            Request::Configure(integrations, reply) => {
+                let result = self.configure(integrations).await;
+                self.update_listeners();
+                self.update_demand();
+                drop(reply.send(result));
+            }
             Request::Mute(change, reply) => self.request(reply, |engine| engine.change_mute(change)),
             Request::MuteEpisode(mute, reply) => self.request(reply, |engine| engine.mute_episode(&mute)),
             Request::Acknowledgement(episodes, change, reply) => {
@@ -132,14 +138,13 @@ impl Engine {
     fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
         let ledger = self.issues.ledger();
         let firing = self.integrations.issues_of(request.episode, request.scope, ledger);
-        let integrations: Vec<_> = self.integrations.all().cloned().collect();
-        let firing = firing.map(|issues| with_listed(issues, ledger.open(), &integrations));
         let change = self.mutes.of_episode(request, firing, ledger, self.clocks.machine.now())?;
         self.change_mute(change)
     }
 
     fn acknowledge(&mut self, episodes: &Episodes, change: &AcknowledgementChange) -> Result<Requested, RouterError> {
-        let mut issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
+        let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
+        let mut issues = with_listed(issues, self.issues.ledger().open(), self.integrations.all());
         change.validate(self.clocks.machine.now())?;
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
         self.step(|engine| engine.issues.acknowledge(&mut issues, change));
@@ -163,6 +168,7 @@ impl Engine {
         let mut needs_check = false;
         while let Some((requested, reply)) = self.storage.pop_saved_request() {
             if let Requested::Mute(change) = requested {
+                self.has_service_change |= change.added().is_some_and(|mute| !mute.matcher.episodes.is_empty());
                 match self.mutes.activate(&change, self.clocks.machine.now()) {
                     Some(mute) => self.integrations.add_mute(mute, self.issues.ledger()),
                     None => needs_check = true,

@@ -68,6 +68,7 @@ impl Engine {
             is_takeover: parts.is_takeover || additions.is_waiting(),
             additions,
             is_volatile: parts.is_volatile,
+            has_service_change: true,
         };
         engine.storage.add(changes);
         let effects = engine.issues.resume(&*stores.state).await?;
@@ -110,6 +111,7 @@ impl Engine {
         if self.is_takeover {
             self.step(|engine| engine.integrations.keep_unclaimed_groups());
             self.step(|engine| engine.issues.keep_orphans(engine.sources.resources()));
+            self.relabel();
         } else {
             self.close_orphans();
         }

@@ -9,7 +9,7 @@ use tidegate_source::Source;
 
 use super::{Command, HANDOVER_POLL, Handle, Request};
 use crate::engine::SourceState;
-use crate::{RouterError, RouterErrorKind, close_alert};
+use crate::{Integration, RouterError, RouterErrorKind, close_alert};
 
 impl Handle {
     /// Adds a source, like [`with_polled_source`](crate::RouterBuilder::with_polled_source). The other sources keep running.
@@ -56,6 +56,15 @@ impl Handle {
     /// When the router has stopped.
     pub async fn set_labels(&self, resource: Resource, labels: Labels) -> Result<(), RouterError> {
         self.change(Command::SetLabels(resource, labels)).await
+    }
+
+    /// Adds or replaces several integrations at once, so that no alert follows a mix of old and new routes.
+    ///
+    /// # Errors
+    /// Those of [`add`](Self::add) and [`replace`](Self::replace), with the number of integrations that were applied before.
+    #[doc(hidden)]
+    pub async fn configure(&self, integrations: Vec<Integration>) -> Result<(), (usize, RouterError)> {
+        self.ask(|reply| Request::Configure(integrations, reply)).await.map_err(|error| (0, error))?
     }
 
     /// Closes the alerts of an integration in its service, then [removes](Self::remove) it. The issues stay open for others.

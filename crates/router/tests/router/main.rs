@@ -18,6 +18,7 @@ mod escalations;
 mod failing_detectors;
 mod feed;
 mod handle;
+mod handovers;
 mod intake;
 mod lease;
 mod level;

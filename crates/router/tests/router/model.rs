@@ -6,6 +6,7 @@
 //! ```
 
 mod driver;
+mod edits;
 mod promises;
 mod rare;
 mod reference;

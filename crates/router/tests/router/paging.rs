@@ -249,13 +249,14 @@ async fn each_audience_has_a_digest_and_a_member_follows_its_audience() {
     raise(&router, "b", Severity::Critical).await;
     let digests = chat.calls().into_iter().skip(1).filter_map(|call| {
         let Event::Issue(digest) = &*call.batch[0].event else { return None };
-        Some(format!("{}: {}", digest.key.annotations().value(Integration::AUDIENCE)?, digest.summary))
+        let text = if digest.is_moved() { "moved" } else { &digest.summary };
+        Some(format!("{}: {text}", digest.key.annotations().value(Integration::AUDIENCE)?))
     });
     let expected = [
         "warning: 1 more issue is open",
         "critical: 1 more issue is open",
         "critical: 2 more issues are open",
-        "warning: List of further issues",
+        "warning: moved",
     ];
     assert_eq!(digests.collect::<Vec<_>>(), expected);
 }

@@ -6,10 +6,13 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_detect::Stalled;
-use tidegate_event::{Acknowledgement, Event, IssueEvent, Sample};
-use tidegate_router::{Integration, MuteMatcher, MuteSchedule, MuteWindow, Overrides, Route, RouteSettings, Selector};
+use tidegate_event::{Acknowledgement, Event, IssueEvent, Labels, Resource, Sample};
+use tidegate_router::{
+    HoldReason, Integration, MuteMatcher, MuteSchedule, MuteWindow, Overrides, Route, RouteSettings, Selector,
+};
 
-use crate::mock_sink::MockSink;
+use crate::alerts::{last, matchers};
+use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
 
 /// The group, the stream, and the minutes without a consumer.
@@ -109,8 +112,8 @@ async fn override_that_replaces_a_mute_opens_no_alert() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn other_group_later_stall_and_longer_stall_notify() {
-    for other in [("shops", "x", 1..30), ("shop", "x", 14..30), ("shop", "x", 1..99)] {
+async fn other_group_and_later_stall_notify() {
+    for other in [("shops", "x", 1..30), ("shop", "x", 14..30)] {
         let (world, ops) = (World::new(), MockSink::new("ops"));
         let router = start(&world, [integration("ops", &ops)]).await;
         play(&world, &router, 0..36, &[("shop", "a", 1..30), ("shop", "b", 1..30), other.clone()]).await;
@@ -165,4 +168,87 @@ async fn response_to_the_alert_lasts_while_the_other_streams_recover() {
         play(&world, &router, 13..30, &outages).await;
         assert_eq!((streams(&chat).len(), streams(&pager).len()), (1, 0), "mutes: {mutes}");
     }
+}
+
+/// The stream `b` has its issue before `a` recovers, or only after that.
+#[tokio::test(start_paused = true)]
+async fn alert_stays_open_until_the_last_stream_recovers() {
+    for (second_stall, response) in
+        [(1, Response::Accept), (8, Response::Accept), (1, Response::Late(Duration::from_secs(100)))]
+    {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        ops.always(response);
+        let outages = [("shop", "a", 1..12), ("shop", "b", second_stall..30), ("shop", "c", second_stall..35)];
+        for minutes in [0..16, 16..34] {
+            let router = start(&world, [integration("ops", &ops)]).await;
+            play(&world, &router, minutes, &outages).await;
+            router.stop().await;
+            assert!(ops.accepted().iter().all(|event| event.ends_with("open")), "{second_stall}: {:?}", ops.accepted());
+        }
+        let router = start(&world, [integration("ops", &ops)]).await;
+        play(&world, &router, 34..42, &outages).await;
+        assert_eq!(streams(&ops), ["a"], "{second_stall}");
+        assert!(last(&ops).is_closed() && last(&ops).key == alerts(&ops)[0].key, "{:?}", last(&ops));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn response_covers_listed_streams_that_have_no_issue_yet() {
+    for mutes in [false, true] {
+        let (world, [chat, pager]) = (World::new(), ["chat", "pager"].map(MockSink::new));
+        let later = issues_and_notifications()
+            .with_route_defaults(RouteSettings::new().with_escalate_after(Duration::from_mins(5)));
+        let integrations = [integration("chat", &chat), Integration::new("pager", pager.clone(), later)];
+        let router = start(&world, integrations.clone()).await;
+        let outages = [("shop", "a", 1..25), ("shop", "b", 8..99), ("shop", "late", 15..99)];
+        play(&world, &router, 0..13, &outages).await;
+        let episode = alerts(&chat)[0].episode;
+        if mutes {
+            router.handle.mute_episode(episode, None, "anna").await.expect("open");
+        } else {
+            router.handle.acknowledge(episode, Acknowledgement::new("anna", world.now())).await.expect("open");
+        }
+        play(&world, &router, 13..17, &outages).await;
+        router.stop().await;
+        let router = start(&world, integrations).await;
+        play(&world, &router, 17..45, &outages).await;
+        assert_eq!(streams(&chat), ["a", "late"], "mutes: {mutes}");
+        assert_eq!(streams(&pager), ["late"], "mutes: {mutes}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn service_moves_to_another_team_as_one_alert() {
+    let (world, sinks) = (World::new(), ["a", "b"].map(MockSink::new));
+    let outages = ["x", "y", "z"].map(|stream| ("shop", stream, 1..99));
+    for (owner, minutes) in [("a", 0..13), ("b", 13..25)] {
+        let mut builder = world.router().with_detector(Stalled::subscription().build().expect("valid"));
+        for (team, sink) in ["a", "b"].into_iter().zip(&sinks) {
+            let route = Route::new(Selector::new(matchers(&format!("team={team}"))));
+            builder = builder.with_integration(Integration::new(
+                team,
+                sink.clone(),
+                issues_and_notifications().with_route(route),
+            ));
+        }
+        let router =
+            run(builder.with_labels(Resource::new().with_cluster("orders"), Labels::from_iter([("team", owner)])))
+                .await;
+        play(&world, &router, minutes, &outages).await;
+        let open = router.handle.snapshot().await.expect("running").issues;
+        let hold = router.handle.deliveries().await.expect("running")[owner].get(open[1].episode).hold;
+        assert_eq!(hold, Some(HoldReason::Duplicate(open[0].key.clone())));
+        router.stop().await;
+    }
+    assert_eq!(sinks.each_ref().map(streams), [["x"], ["x"]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn resolution_omits_a_stalled_stream_with_its_own_route() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let scope = issues_and_notifications().with_route(Route::new(Selector::new(matchers("stream=a"))));
+    let router = start(&world, [Integration::new("ops", ops.clone(), scope)]).await;
+    play(&world, &router, 0..20, &[("shop", "a", 1..15), ("shop", "b", 1..99)]).await;
+    assert!(alerts(&ops)[0].summary.contains("also"));
+    assert!(last(&ops).is_closed() && !last(&ops).title().contains("also"), "{:?}", last(&ops));
 }

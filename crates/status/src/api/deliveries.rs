@@ -75,6 +75,17 @@ pub(crate) struct ReachSummary {
     summary: String,
     notified: Vec<Name>,
     next: Vec<Next>,
+    holds: Vec<Hold>,
+}
+
+/// The reason why an integration sends nothing about an issue for now.
+#[derive(Debug, Serialize)]
+struct Hold {
+    integration: Name,
+    reason: &'static str,
+    /// `None` if the end is not a time.
+    #[serde(serialize_with = "optional_time")]
+    until: Option<DateTime<Utc>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -94,7 +105,12 @@ impl ReachSummary {
             next.map(|one| Next { integration: one.integration.clone(), at: escalation(one) }).collect();
         next.sort_by_key(|next| next.at);
         let notified = reach.with_stage(Stage::Delivered).map(|one| one.integration.clone()).collect();
-        Self { state: reach.verdict.label(), summary: reach.to_string(), notified, next }
+        let hold = |one: &Standing| {
+            let (reason, until) = one.hold.as_ref()?;
+            Some(Hold { integration: one.integration.clone(), reason: reason.as_str(), until: *until })
+        };
+        let holds = reach.standings.iter().filter_map(hold).collect();
+        Self { state: reach.verdict.label(), summary: reach.to_string(), notified, next, holds }
     }
 }
 

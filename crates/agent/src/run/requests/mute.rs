@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{IssueEvent, figure};
-use tidegate::router::{Mute, MuteWindow, is_group, with_listed};
+use tidegate::router::{Mute, MuteWindow, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
@@ -68,8 +68,10 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
     if found.is_empty() {
         return Err(NO_MATCH.to_owned());
     }
-    let issues = with_listed(selection::to_change(handle, found, words, all).await?, &open, &tools.integrations);
+    let issues = selection::to_change(handle, found, words, all).await?;
     mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
+    mute.matcher.add_listed_streams(&Vec::from_iter(&open), &Vec::from_iter(&tools.integrations));
+    let issues: Vec<_> = open.iter().filter(|issue| mute.matcher.episodes.contains(&issue.episode)).collect();
     let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
     Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(&open)).await?))
 }

@@ -81,7 +81,7 @@ fn confirm<'a>(mut found: Vec<&'a IssueEvent>, words: &str, all: bool) -> Result
 }
 
 /// Returns the summary of an issue, with its node unless that is in it.
-pub(super) fn title(issue: &IssueEvent) -> String {
+pub(crate) fn title(issue: &IssueEvent) -> String {
     let node = issue.key.resource().node.as_deref().filter(|node| !issue.summary.contains(node));
     escape(&node.map_or_else(|| issue.summary.clone(), |node| format!("{} ({node})", issue.summary))).to_string()
 }
@@ -93,7 +93,7 @@ pub(super) fn prefer(issues: &mut Vec<&IssueEvent>, is_preferred: impl Fn(&&Issu
     }
 }
 
-pub(super) fn list<T>(issues: &[T], line: impl Fn(&T) -> String) -> String {
+pub(crate) fn list<T>(issues: &[T], line: impl Fn(&T) -> String) -> String {
     let mut text: String = issues.iter().take(LISTED).map(|issue| line(issue) + "\n").collect();
     if issues.len() > LISTED {
         // Writing to a String cannot fail.

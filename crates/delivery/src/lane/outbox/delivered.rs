@@ -4,9 +4,11 @@ use std::borrow::Cow;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity};
+use tidegate_event::internal::{saved, with_agent, with_saved};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
+use crate::handover::Address;
 use crate::lane::hash;
 
 /// What the destination has of an episode. It is saved.
@@ -21,7 +23,7 @@ pub(crate) struct Delivered {
     /// The last accepted event shows a recovery.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_recovered: bool,
-    /// The hash in the ID of the alert: of the router's name, or of the episode after a lost close.
+    /// The hash in the ID of the alert: of the router's name, or of the episode if the usual ID is in use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) agent: Option<u32>,
     /// The order of the last event that was passed to the sink.
@@ -60,15 +62,30 @@ pub(crate) struct Delivered {
     /// The earlier episode that this one continues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) continues: Option<Box<Continued>>,
+    /// The channel or the responders of a single issue; `None` in the records of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) address: Option<Address>,
+    /// The alert must end as moved. Then the episode starts again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_moving: bool,
+    /// The number of attempts before the last move, so that the history keeps them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) earlier_attempts: Option<u32>,
+    /// Only a former key has received it. The present one may belong to other people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_inherited: bool,
 }
 
-/// An episode whose close was not sent, because the issue has returned within `group_interval`.
+/// An episode whose close was not sent: the issue has returned within `group_interval`, or its service is still stopped.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Continued {
     pub(super) episode: EpisodeId,
     pub(super) opened_at: DateTime<Utc>,
     /// The sequence with which the events continue.
     pub(super) sequence: u32,
+    /// Its issue, if another stream of a stopped service continues it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) key: Option<IssueKey>,
 }
 
 /// The open alert that the destination has.
@@ -89,14 +106,35 @@ pub(crate) struct Received {
     pub(crate) is_recovered: bool,
 }
 
-/// The hash of an acknowledgement or a mute, to detect a change.
+/// The hash of a value such as an acknowledgement, to detect a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fingerprint(u64);
 
 impl Delivered {
     /// Returns the severity that the destination is known to show.
     pub(crate) fn severity(&self) -> Option<Severity> {
-        self.accepted.filter(|_| !self.may_be_closed).map(|(severity, _)| severity)
+        self.accepted.filter(|_| !self.may_be_closed && !self.is_moving).map(|(severity, _)| severity)
+    }
+
+    /// Returns the key under which the destination has an issue.
+    pub(crate) fn alert_key(&self, issue: &IssueKey) -> IssueKey {
+        let first = self.first_key().map(|first| with_saved(first.clone(), saved(issue).clone()));
+        with_agent(first.unwrap_or_else(|| issue.clone()), self.agent)
+    }
+
+    /// Returns the stream whose alert this one continues.
+    pub(crate) fn first_key(&self) -> Option<&IssueKey> {
+        self.continues.as_ref()?.key.as_ref()
+    }
+
+    /// Lets the episode of `next` continue the alert after the event `last`.
+    pub(super) fn continue_with(&mut self, last: &IssueEvent, next: &IssueEvent) {
+        let first = || Box::new(Continued { episode: last.episode, opened_at: last.opened_at, sequence: 0, key: None });
+        let continued = self.continues.get_or_insert_with(first);
+        continued.sequence = continued.sequence.saturating_add(last.sequence);
+        continued.key = continued.key.take().or_else(|| Some(last.key.clone())).filter(|first| *first != next.key);
+        self.order = u64::from(next.sequence);
+        self.accepted_order = u64::MAX;
     }
 
     /// Returns it with the times of the machine's clock, with which the next router starts.

@@ -11,6 +11,7 @@ use tidegate_store::{Change, Space, StoreError};
 use super::overtaking::Overtaking;
 use super::queue::{Turn, rank};
 use super::{Delivered, Fingerprint, Plan, Purpose};
+use crate::handover::Address;
 use crate::lane::{Stamp, Subject};
 use crate::saved::record::Record;
 
@@ -81,6 +82,8 @@ pub(super) struct Entry {
     pub(super) overtaking: Overtaking,
     /// The [`Delivered::agent`] of new episodes.
     pub(super) agent: Option<u32>,
+    /// The address that a first message or a rise would get now.
+    pub(super) address: Option<Address>,
 }
 
 impl Waiting {
@@ -153,6 +156,7 @@ impl Entry {
             turn: None,
             overtaking: Overtaking::No,
             agent,
+            address: None,
         }
     }
 
@@ -233,14 +237,16 @@ impl Entry {
 
     /// Returns the plan of the next event; `None` if there is none, or it is not to be sent.
     pub(super) fn plan(&self) -> Option<Plan> {
-        let (_, waiting) = self.head()?;
+        let (episode, waiting) = self.head()?;
         match waiting.issue() {
+            Some(_) if episode.delivered.is_moving => Some(Plan::at_once(Purpose::Move)),
             // A close must not delay the next episode.
             Some(issue) if issue.is_closed() && (waiting.is_replay() || self.episodes.len() > 1) => {
                 Some(Plan::at_once(Purpose::Close))
             }
             Some(issue) if self.is_held && !issue.is_closed() => {
-                waiting.plan.filter(|plan| plan.purpose == Purpose::ShowResponse)
+                // With another key, the response could open a new alert.
+                waiting.plan.filter(|plan| plan.purpose == Purpose::ShowResponse && !episode.delivered.is_inherited)
             }
             Some(_) if waiting.is_replay() => {
                 // As an edit, a rise or a new member would not count as a page.

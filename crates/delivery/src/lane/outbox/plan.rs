@@ -24,6 +24,8 @@ pub(crate) enum Purpose {
     /// An edit of a held alert. It shows an acknowledgement or a mute, and the event stays for the end of the hold.
     ShowResponse,
     Close,
+    /// The end of an alert whose issue starts again with other recipients.
+    Move,
 }
 
 impl Plan {
@@ -35,7 +37,7 @@ impl Plan {
 impl Purpose {
     /// Returns whether the delivery notifies people.
     pub(crate) fn notifies(self) -> bool {
-        !matches!(self, Self::Edit | Self::ShowResponse | Self::Close)
+        !matches!(self, Self::Edit | Self::ShowResponse | Self::Close | Self::Move)
     }
 
     pub(super) fn notice(self) -> Option<Notice> {
@@ -43,7 +45,13 @@ impl Purpose {
             Self::RaiseMember => Some(Notice::HigherSeverity),
             Self::AnnounceMember => Some(Notice::NewAlert),
             Self::Remind => Some(Notice::Reminder),
-            Self::Open | Self::Escalate | Self::RaiseSeverity | Self::Edit | Self::ShowResponse | Self::Close => None,
+            Self::Open
+            | Self::Escalate
+            | Self::RaiseSeverity
+            | Self::Edit
+            | Self::ShowResponse
+            | Self::Close
+            | Self::Move => None,
         }
     }
 }

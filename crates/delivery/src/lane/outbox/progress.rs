@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::with_agent;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_sink::OpenAlert;
 
 use super::entry::{Entry, Episode};
 use super::{Delivered, Outbox, Received, Waiting};
-use crate::lane::{Purpose, Subject};
+use crate::lane::{Purpose, Stamp, Subject};
 
 /// The state of the delivery of one episode.
 #[derive(Debug, Clone, Copy)]
@@ -41,16 +40,22 @@ impl Outbox {
         self.entries[*self.index.get(subject)?].episode(episode).map(Episode::last_order)
     }
 
+    /// Returns the delivered state of an episode or a notification.
+    pub(crate) fn delivered(&self, event: &Event) -> Option<&Delivered> {
+        let entry = &self.entries[*self.index.get(&Subject::of(event)?)?];
+        Some(&entry.episode(Stamp::of(event).episode)?.delivered)
+    }
+
     /// Returns the waiting events.
     pub(crate) fn pending(&self) -> impl Iterator<Item = &Arc<Event>> {
         let episodes = self.entries.iter().flat_map(|(_, entry)| &entry.episodes);
         episodes.filter_map(|episode| Some(&episode.pending.as_ref()?.event))
     }
 
-    /// Returns the waiting notifications, and the closes that are to be sent.
+    /// Returns the notifications and closes that wait or are in flight.
     pub(in crate::lane) fn final_events(&self) -> impl Iterator<Item = &Arc<Event>> {
-        let episodes = self.entries.iter().flat_map(|(_, entry)| &entry.episodes);
-        let waiting = episodes.filter_map(|episode| episode.pending.as_ref());
+        let episodes = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry));
+        let waiting = episodes.filter_map(Progress::waiting);
         waiting.filter(|waiting| waiting.issue().is_none_or(IssueEvent::is_closed)).map(|waiting| &waiting.event)
     }
 
@@ -68,7 +73,7 @@ impl Outbox {
         if progress.is_unseen() || only.is_some_and(|only| only != sent_as) {
             return None;
         }
-        let key = with_agent(progress.key()?.clone(), delivered.agent);
+        let key = delivered.alert_key(progress.key()?);
         let mut alert = OpenAlert::new(self.profile.destination().clone(), key, sent_as);
         alert.receipt.clone_from(&delivered.receipt);
         Some(alert)
@@ -132,7 +137,11 @@ impl<'a> Progress<'a> {
 
     /// Returns the event that waits, or else the one in flight.
     pub(crate) fn outgoing(self) -> Option<&'a IssueEvent> {
-        self.episode.pending.as_ref().or(self.entry.in_flight_of(self.episode.id)).and_then(Waiting::issue)
+        self.waiting()?.issue()
+    }
+
+    fn waiting(self) -> Option<&'a Waiting> {
+        self.episode.pending.as_ref().or(self.entry.in_flight_of(self.episode.id))
     }
 
     /// Returns whether its close waits or is in flight.

@@ -7,7 +7,6 @@ use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Na
 use tidegate_sink::Keeps;
 use tidegate_store::Change;
 
-use super::delivered::Continued;
 use super::entry::{Entry, Episode};
 use super::queue::rank;
 use super::{Fingerprint, Outbox, Plan, Purpose, Waiting, rejections};
@@ -94,13 +93,12 @@ impl Outbox {
         let entry = &mut self.entries[id];
         let [last] = entry.episodes.as_mut_slice() else { return };
         let Some(closed) = last.pending.as_ref().and_then(Waiting::issue) else { return };
-        let first = || Box::new(Continued { episode: closed.episode, opened_at: closed.opened_at, sequence: 0 });
-        let continued = last.delivered.continues.get_or_insert_with(first);
-        continued.sequence = continued.sequence.saturating_add(closed.sequence);
-        let order = u64::from(issue.sequence);
-        last.pending = (!has_same_content).then(|| Waiting::new(Arc::clone(returned), 0));
-        last.delivered.order = order;
-        last.delivered.accepted_order = if has_same_content { order } else { u64::MAX };
+        last.delivered.continue_with(closed, issue);
+        let is_shown = has_same_content && !last.delivered.is_moving && !last.delivered.is_inherited;
+        last.pending = (!is_shown).then(|| Waiting::new(Arc::clone(returned), 0));
+        if is_shown {
+            last.delivered.accepted_order = last.delivered.order;
+        }
         let earlier = std::mem::replace(&mut last.id, issue.episode);
         entry.saved_with = None;
         self.saving.deleted.push(entry.subject.record(earlier));

@@ -133,7 +133,7 @@ impl Entry {
             | Purpose::RaiseMember
             | Purpose::AnnounceMember
             | Purpose::Remind => true,
-            Purpose::ShowResponse => false,
+            Purpose::ShowResponse | Purpose::Move => false,
             // A pager is silent until it receives the end of the acknowledgement.
             Purpose::Edit => episode.delivered.acknowledgement.is_some() && waiting.acknowledgement().is_none(),
             Purpose::Close => {

@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{to_plain, with_agent};
+use tidegate_event::internal::{to_moved, to_plain, without_text};
 use tidegate_event::{Event, IssueEvent, Notice};
 use tidegate_sink::Delivery;
 
 use super::entry::Entry;
 use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting};
-use crate::lane::{Admission, Gate, Ticket};
+use crate::Subscription;
+use crate::lane::{Admission, Gate, Stamp, Ticket};
 
 /// How long a call with several requests should take at most. A more severe event waits for its end.
 const LONGEST_CALL: Duration = Duration::from_millis(100);
@@ -37,6 +38,7 @@ impl Outbox {
     pub(in crate::lane) fn next(
         &mut self,
         gate: &mut Gate,
+        scope: &Subscription,
         durable: u64,
         unsaved: Unsaved,
         now: DateTime<Utc>,
@@ -67,15 +69,19 @@ impl Outbox {
         gate.started(now);
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        let batch = deliveries.iter().map(|(id, delivery)| self.for_sink(*id, delivery)).collect();
+        let batch = deliveries.iter().map(|(id, delivery)| self.for_sink(*id, delivery, scope)).collect();
         self.calls.insert(ticket, Call { began: now, deliveries });
         Next::Deliver(ticket, batch)
     }
 
     /// Returns a delivery as the sink gets it.
-    fn for_sink(&self, id: usize, delivery: &Delivery) -> Delivery {
+    fn for_sink(&self, id: usize, delivery: &Delivery, scope: &Subscription) -> Delivery {
+        let episode = self.entries[id].episode(Stamp::of(&delivery.event).episode);
+        let is_private = episode.is_some_and(|it| it.delivered.is_inherited) && !scope.may_read(&delivery.event);
         let mut delivery = with_alert_identity(&self.entries[id], delivery);
-        if self.rejections.is_next_plain(id) {
+        if is_private && let Event::Issue(closed) = &*delivery.event {
+            delivery.event = Arc::new(without_text(closed).into());
+        } else if self.rejections.is_next_plain(id) {
             delivery.event = Arc::new(to_plain(&delivery.event, self.profile.has_whole_groups()));
         }
         delivery
@@ -102,7 +108,7 @@ impl Outbox {
         self.count_new(id, now);
         let entry = &mut self.entries[id];
         let purpose = entry.plan()?.purpose;
-        let note = entry.mute.clone();
+        let (note, address) = (entry.mute.clone(), entry.address);
         let episode = entry.head_mut()?;
         let mut waiting = episode.pending.take()?;
         waiting.plan = Some(Plan::at_once(purpose));
@@ -110,6 +116,10 @@ impl Outbox {
         let delivered = &mut episode.delivered;
         delivered.order = delivered.order.max(waiting.stamp().order);
         delivered.attempts = delivered.attempts.wrapping_add(1);
+        delivered.is_inherited &= waiting.stamp().closes || purpose == Purpose::Move;
+        if purpose.notifies() && delivered.severity() < Some(waiting.stamp().severity) {
+            delivered.address = address.or(delivered.address);
+        }
         let changed = waiting.issue().and_then(|issue| for_purpose(issue, purpose, note.as_deref(), delivered));
         // A sink without edits repeats its request if in doubt, which rings.
         let is_certain = self.profile.has_separate_updates() && delivered.receipt.is_some() && !delivered.is_in_doubt;
@@ -127,6 +137,9 @@ impl Outbox {
 
 /// Returns an event as it is sent for a purpose; `None` if it is sent as it is. `mute`: the note about its mute.
 fn for_purpose(issue: &IssueEvent, purpose: Purpose, mute: Option<&str>, delivered: &Delivered) -> Option<IssueEvent> {
+    if purpose == Purpose::Move {
+        return Some(to_moved(issue));
+    }
     if purpose == Purpose::ShowResponse {
         let mut shown = issue.clone();
         // A higher severity would notify people during the hold.
@@ -143,11 +156,15 @@ fn for_purpose(issue: &IssueEvent, purpose: Purpose, mute: Option<&str>, deliver
 
 /// Returns the text from which the ID of a delivery is derived. An event that is sent several times has several IDs.
 fn identity(waiting: &Waiting, purpose: Purpose, delivered: &Delivered) -> String {
-    let event = waiting.identity();
+    let event = match delivered.earlier_attempts.filter(|_| !waiting.is_replay()) {
+        Some(attempts) => format!("{}/after/{attempts}", waiting.identity()),
+        None => waiting.identity(),
+    };
     let (shown, next) = (Fingerprint::name(delivered.mute), Fingerprint::name(waiting.mute));
     match (purpose, delivered.received()) {
         // The time of the last page is the same after a crash.
         (Purpose::Remind, Some(received)) => format!("{event}/reminder/{}", received.notified_at.timestamp_millis()),
+        (Purpose::Move, _) => format!("{event}/moved"),
         (Purpose::ShowResponse, _) => format!("{event}/held/{shown}/{next}"),
         (Purpose::Edit, _) if delivered.mute.is_some() => format!("{event}/released/{shown}"),
         _ => event,
@@ -162,7 +179,12 @@ fn with_alert_identity(entry: &Entry, delivery: &Delivery) -> Delivery {
         return delivery.clone();
     };
     let mut issue = IssueEvent::clone(issue);
-    issue.key = with_agent(issue.key, delivered.agent);
+    let notice = issue.notice();
+    issue.key = delivered.alert_key(&issue.key);
+    if let Some(first) = delivered.first_key() {
+        issue.cause = format!("{} This alert began with {}.", issue.cause, first.resource());
+        issue = notice.into_iter().fold(issue, IssueEvent::with_notice);
+    }
     if let Some(first) = &delivered.continues {
         issue.episode = first.episode;
         issue.opened_at = first.opened_at;

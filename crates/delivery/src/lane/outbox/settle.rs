@@ -11,7 +11,7 @@ use super::entry::{Entry, Episode};
 use super::overtaking::Overtaking;
 use super::rejections::Verdict;
 use super::send::Call;
-use super::{Fingerprint, Outbox, Purpose, Waiting, agent};
+use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting, agent};
 use crate::StoryKind;
 use crate::history::Attempt;
 use crate::issue_log;
@@ -58,7 +58,14 @@ impl Outbox {
             let ended = Ended { id, waiting, delivery, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
             let is_response = ended.purpose() == Some(Purpose::ShowResponse);
+            let is_move = ended.purpose() == Some(Purpose::Move);
             match outcome {
+                Outcome::Accepted(_) if is_move => self.finish_move(id, ended.waiting, true),
+                // The new recipients must not wait for an alert that cannot be closed.
+                Outcome::Rejected(_) if is_move => self.finish_move(id, ended.waiting, false),
+                Outcome::Failed(error) if is_move && error.is_of_item() && self.entries[id].failures > 1 => {
+                    self.finish_move(id, ended.waiting, false);
+                }
                 Outcome::Accepted(receipt) if self.entries[id].overtaken() > 0 => self.passed(ended, receipt),
                 Outcome::Accepted(receipt) if is_response => self.responded(ended, receipt),
                 Outcome::Accepted(receipt) => changes.extend(self.accepted(&ended, receipt)),
@@ -96,9 +103,16 @@ impl Outbox {
         if matches!(outcome, Outcome::Accepted(_)) && self.rejections.is_next_plain(ended.id) {
             attempt.words = Some("sent as plain text, after the rejection of the full text".to_owned());
         }
-        let is_first = matches!(outcome, Outcome::Accepted(_)) && episode.delivered.accepted.is_none();
+        let Delivered { accepted, attempts, earlier_attempts, .. } = episode.delivered;
+        if matches!(outcome, Outcome::Accepted(_))
+            && matches!(&*ended.delivery.event, Event::Issue(issue) if issue.is_moved())
+        {
+            attempt.words = Some("moved to other recipients".to_owned());
+        }
+        let is_first = matches!(outcome, Outcome::Accepted(_)) && accepted.is_none() && earlier_attempts.is_none();
+        let number = attempts.wrapping_add(earlier_attempts.unwrap_or(0));
         let save = if is_first { Attempt::first_delivery } else { Attempt::change };
-        Some(save(&attempt, &self.integration, &entry.subject.record(episode.id), episode.delivered.attempts))
+        Some(save(&attempt, &self.integration, &entry.subject.record(episode.id), number))
     }
 
     /// Returns the deletion of the dead letter, if the event was one.

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{EpisodeId, IssueKey, Origin};
+use tidegate_event::{EpisodeId, Origin};
 
 use super::Outbox;
 use super::entry::Entry;
@@ -18,19 +18,12 @@ pub(super) struct Storm {
     sent: VecDeque<DateTime<Utc>>,
     /// The episodes in the digest.
     pub(super) digest: BTreeSet<EpisodeId>,
-    /// The issues that were moved there since the last run of the pipeline.
-    moved: Vec<IssueKey>,
 }
 
 impl Outbox {
     /// Returns the episodes in the digest.
     pub(crate) fn digest(&self) -> &BTreeSet<EpisodeId> {
         &self.storm.digest
-    }
-
-    /// Returns the issues that were moved into the digest since the last call.
-    pub(crate) fn take_digested(&mut self) -> Vec<IssueKey> {
-        std::mem::take(&mut self.storm.moved)
     }
 
     /// Counts a delivery if it is the first one of an issue.
@@ -56,7 +49,7 @@ impl Outbox {
             episode.delivered.in_digest = true;
             episode.pending = None;
             self.storm.digest.insert(episode.id);
-            self.storm.moved.extend(self.entries[id].issue().cloned());
+            self.rerouted.extend(self.entries[id].issue().cloned());
             self.changed(id, now);
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Deserialize;
-use tidegate_event::internal::with_agent;
+use tidegate_event::internal::without_text;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name, Notification};
 use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
@@ -97,13 +97,14 @@ impl Records {
             }
             let id = DeliveryId::new(integration, &format!("close/{}", issue.episode));
             let mut closing = IssueEvent { state: IssueState::Closed, stale: false, ..(**issue).clone() };
-            closing.key = with_agent(closing.key, delivered.agent);
+            closing.key = delivered.alert_key(&closing.key);
             if !issue.is_closed() {
                 "Closed by hand: tidegate no longer reports this issue here. It may persist."
                     .clone_into(&mut closing.cause);
                 closing.sequence = issue.sequence.saturating_add(1);
                 closing.at = now.max(issue.at);
             }
+            let closing = if delivered.is_inherited { without_text(&closing) } else { closing };
             let delivery = Delivery::new(id, Arc::new(closing.truncated().into())).with_maybe_applied();
             let delivery = Delivery { prior: delivered.receipt, ..delivery };
             alerts.entry(integration.into()).or_default().push(delivery);

@@ -98,7 +98,6 @@ impl Integrations {
         let gate = self.new_gate(&integration);
         let version = (self.settings, saved_with);
         let limits = (gate, self.lease.clone());
-        let integration = integration.with_new_recipient(false);
         let integration = IntegrationState::new(integration, version, limits, alerts, pipeline, batch, retention);
         if let Some(before) = self.all.insert(name.clone(), integration) {
             self.retire(before, &mut effects);
@@ -128,11 +127,8 @@ impl Integrations {
         let name = integration.name().clone();
         let before = self.find(&name)?;
         let integration = integration.or_destination(before.alerts.destination().clone());
-        if before.alerts.destination() != integration.profile().destination() {
+        if !before.alerts.continues_as(&integration) {
             return self.add_new(integration, save, latest).await;
-        }
-        if is_for_other_team(&integration, before, latest.ledger) {
-            return self.add_new(integration.with_new_recipient(true), save, latest).await;
         }
         let mut effects = Effects::default();
         if before.batch.is_some()
@@ -151,9 +147,13 @@ impl Integrations {
         let gate = self.new_gate(&integration);
         self.settings += 1;
         if let Some(state) = self.all.get_mut(&name) {
-            state.pipeline.configure(&integration, latest.ledger);
-            state.configure(integration, self.settings, gate, self.stores.clock.now());
-            effects.changes.extend(state.alerts.save_scope());
+            let now = self.stores.clock.now();
+            state.configure(integration, self.settings, gate, now);
+            let open =
+                latest.ledger.open().chain(state.pipeline.open_groups()).map(|issue| Arc::new(issue.clone().into()));
+            effects.changes.extend(state.alerts.hand_over(&state.integration, open, now));
+            effects.add_pipeline(state.pipeline.close_dropped_groups(&state.alerts, &mut self.random, now));
+            state.pipeline.configure(&state.integration, latest.ledger);
         }
         self.reconcile(&name, latest.ledger, &mut effects);
         Ok(effects)
@@ -279,10 +279,10 @@ impl Integrations {
         if let Some(integration) = self.all.get_mut(name) {
             for event in events {
                 // The key of a group does not name its integration.
-                let is_foreign = matches!(&**event, Event::Issue(issue) if is_group(&issue.key)
+                let is_other_group = matches!(&**event, Event::Issue(issue) if is_group(&issue.key)
                     && !integration.alerts.has_issue(&issue.key, issue.episode)
                     && (!issue.is_closed() || integration.integration.excludes(event).is_some()));
-                if !is_foreign {
+                if !is_other_group {
                     integration.alerts.offer_again(event, salt, now);
                 }
             }
@@ -300,10 +300,7 @@ impl Integrations {
         let now = self.stores.clock.now();
         let Some(integration) = self.all.get_mut(name) else { return };
         // Dead letters outlive their integration, and another team may have its name now.
-        let foreign = letters.extract_if(.., |letter| {
-            let has_alert = matches!(&*letter.event, Event::Issue(issue) if integration.alerts.has_issue(&issue.key, issue.episode));
-            !has_alert && integration.integration.subscription().is_foreign(&letter.event)
-        });
+        let foreign = letters.extract_if(.., |letter| !integration.alerts.may_receive(&letter.event));
         if let letters @ 1.. = foreign.count() {
             tracing::warn!(integration = %name, letters, "dead letters outside of its clusters and routes are not sent again");
         }
@@ -318,15 +315,6 @@ impl Integrations {
             effects.needs_save = true;
         }
     }
-}
-
-/// Returns whether an integration has another key or tenant than `before`, and would inherit an event outside its scope.
-fn is_for_other_team(integration: &Integration, before: &IntegrationState, ledger: &Ledger) -> bool {
-    let scope = integration.subscription();
-    let singles = ledger.open().filter(|issue| before.alerts.has_issue(&issue.key, issue.episode));
-    let mut open = singles.chain(before.pipeline.open_groups());
-    integration.may_be_other_team(&before.integration)
-        && (before.alerts.has_foreign(scope) || open.any(|issue| scope.is_foreign(&issue.clone().into())))
 }
 
 /// Waits for the stores, but not for long.

@@ -104,7 +104,10 @@ impl Integrations {
         let groups: BTreeMap<_, _> = state.pipeline.open_groups().map(|group| (&group.key, group)).collect();
         let if_open = |(mut alert, present): (OpenAlert, EpisodeId)| {
             let issue = ledger.find(&alert.key).or_else(|| groups.get(&alert.key).copied());
-            alert.acknowledgement = issue.filter(|issue| issue.episode == present)?.acknowledgement().cloned();
+            // Another stream of a stopped service may continue the alert.
+            let heir = || ledger.open().take_while(|_| alert.episode != present).find(|issue| issue.episode == present);
+            alert.acknowledgement =
+                issue.filter(|issue| issue.episode == present).or_else(heir)?.acknowledgement().cloned();
             Some((alert, present))
         };
         state.alerts.open_alerts(only).filter_map(if_open).collect()

@@ -47,7 +47,6 @@ impl Issues {
         let lost = self.lost_resources(&configured.resources);
         let closing = self.find_open(|key| self.orphaned(key, &configured.keys, &lost));
         let mut effects = self.close(closing);
-        effects.events.extend(self.ledger.relabel(|_| true, self.clock.now()));
         effects.later_changes.extend(self.progress.remove_unknown(|kind| self.detected.contains(kind)));
         let known = self.catalog.raised.len();
         let open: HashSet<_> = self.ledger.open().map(|issue| issue.key.kind()).collect();

@@ -27,13 +27,13 @@ use crate::mock_sink::{Call, MockSink, Response};
 use crate::world::{self, Running, World, issues_and_notifications, resource, settle};
 
 /// The ledger reports a changed text at once after this time.
-const ROUND: Duration = Duration::from_mins(5);
+pub(super) const ROUND: Duration = Duration::from_mins(5);
 /// The time to save some receipts, one after another. A new episode waits for that of the last close.
-const SAVES: Duration = Duration::from_millis(350);
+pub(super) const SAVES: Duration = Duration::from_millis(350);
 
 #[derive(Debug, Clone, Default)]
-struct RoundClock {
-    round: Arc<AtomicU32>,
+pub(super) struct RoundClock {
+    pub(super) round: Arc<AtomicU32>,
     /// The rounds by which the machine's clock is ahead.
     ahead: Arc<AtomicI32>,
 }

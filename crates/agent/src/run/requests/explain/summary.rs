@@ -98,9 +98,9 @@ fn result(episode: &Episode<'_>, name: &str) -> Outcome {
         Stage::Delivered if standing.group.is_some() => Outcome::without_attempt("its group: accepted"),
         Stage::Delivered => Outcome::without_attempt("accepted"),
         Stage::Failing => Outcome { is_failure: true, text: format!("not delivered: {reason}") },
-        Stage::Waiting => Outcome::without_attempt("no attempt"),
+        Stage::Waiting if reason.is_empty() => Outcome::without_attempt("no attempt"),
         Stage::Escalating => Outcome::without_attempt("waits for its escalation"),
-        Stage::Held | Stage::Unknown => Outcome::without_attempt(reason),
+        Stage::Waiting | Stage::Held | Stage::Unknown => Outcome::without_attempt(reason),
         Stage::Skipped | Stage::Excluded => Outcome::without_attempt(format!("not sent: {reason}")),
     }
 }

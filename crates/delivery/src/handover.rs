@@ -1,0 +1,110 @@
+//! Decides what happens to an alert when the configuration changes.
+//!
+//! [`Handover`] compares the owner and the key of an integration with the saved ones, and [`Integration::claim`] compares an
+//! open issue with the present routes. Both work in the same way after a reload, a restart and a takeover.
+
+mod owner;
+
+use serde::{Deserialize, Serialize};
+use tidegate_event::{IssueEvent, Name, Origin, Severity};
+use tidegate_sink::Keeps;
+
+pub(crate) use self::owner::{Handover, Inheritance, Scope};
+use crate::Integration;
+use crate::lane::Fingerprint;
+
+/// The channel or the responders of an alert within its integration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Address {
+    /// `None` for those of the destination itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hash: Option<Fingerprint>,
+    /// The severity that has selected them.
+    pub(crate) severity: Severity,
+}
+
+/// The updates for an alert whose integration no longer selects the issue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Claim {
+    /// It shows the new severity, so that a later rise notifies again. It gets no reminders.
+    Updates,
+    /// It gets only an acknowledgement and the resolution.
+    Resolution,
+}
+
+/// The people whom an integration notifies of an issue.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RecipientId {
+    pub(crate) integration: Name,
+    destination: Name,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    address: Option<Fingerprint>,
+}
+
+impl RecipientId {
+    pub(crate) fn new(integration: &Integration, address: Option<Address>) -> Self {
+        let profile = integration.profile();
+        Self {
+            integration: integration.name().clone(),
+            destination: profile.destination().clone(),
+            key: profile.address_hash().or(profile.credential_hash()),
+            address: address.and_then(|address| address.hash),
+        }
+    }
+
+    /// Returns whether both are the same people. The name or the key can change, but not both at once.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.shares_destination(other)
+            && self.address == other.address
+            && (self.integration == other.integration || self.key == other.key)
+    }
+
+    pub(crate) fn shares_destination(&self, other: &Self) -> bool {
+        self.destination == other.destination
+    }
+}
+
+impl Integration {
+    /// Returns whether it selects an `issue` for other people than those who had it `before`, with the `former` integrations.
+    #[doc(hidden)]
+    pub fn is_new_recipient(&self, issue: &IssueEvent, before: &IssueEvent, former: &[Self]) -> bool {
+        let recipient =
+            |one: &Self, issue| one.select(issue).ok().map(|_| RecipientId::new(one, one.address_of(issue)));
+        let mut earlier = former.iter().filter_map(|one| recipient(one, before));
+        recipient(self, issue).is_some_and(|new| !earlier.any(|old| old.is_same(&new)))
+    }
+
+    /// Returns the address of an issue; `None` if the sink has no channels or responders.
+    pub(crate) fn address_of(&self, issue: &IssueEvent) -> Option<Address> {
+        let text = self.addresses.as_ref()?(issue);
+        Some(Address { hash: (!text.is_empty()).then(|| Fingerprint::of_text(&text)), severity: issue.severity })
+    }
+
+    /// Returns whether an alert must move from the `saved` address to the `present` one.
+    ///
+    /// Another severity alone moves nothing: after a fall the alert stays, and after a rise the sink replaces it.
+    pub(crate) fn has_moved(&self, issue: &IssueEvent, saved: Option<Address>, present: Option<Address>) -> bool {
+        let Some((saved, present)) = saved.zip(present) else { return false };
+        let at_saved_severity = || self.address_of(&with_severity(issue, saved.severity))?.hash;
+        saved.hash != present.hash && saved.hash != at_saved_severity()
+    }
+
+    /// Returns the updates for an alert that it does not select. `shown`: the severity at the destination.
+    pub(crate) fn claim(&self, issue: &IssueEvent, shown: Option<Severity>) -> Claim {
+        let selects = |severity| self.select(&with_severity(issue, severity)).is_ok();
+        let gets_updates = match shown.filter(|_| issue.key.origin() == Origin::Own) {
+            None => false,
+            Some(shown) if shown < issue.severity => selects(shown),
+            // An update pages again if someone has closed the alert in the pager.
+            Some(shown) if shown == issue.severity && self.profile().keeps() == Keeps::Alerts => false,
+            Some(_) => Severity::ALL.into_iter().any(selects),
+        };
+        if gets_updates { Claim::Updates } else { Claim::Resolution }
+    }
+}
+
+fn with_severity(issue: &IssueEvent, severity: Severity) -> IssueEvent {
+    IssueEvent { severity, ..issue.clone() }
+}

@@ -1,0 +1,116 @@
+//! Compares the present route of an issue with the alert that an integration has for it.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{IssueEvent, IssueKey, Name};
+
+use super::Recipient;
+use crate::handover::{Address, Claim, RecipientId};
+use crate::pipeline::{Effects, HoldReason, Selection, closes};
+
+/// The way of an issue to one integration.
+pub(in crate::pipeline) struct Path {
+    pub(super) selection: Selection,
+    /// If false, the integration only has an alert from before.
+    pub(super) is_selected: bool,
+    /// The key that its route gives its group.
+    pub(super) identity: Option<IssueKey>,
+    pub(super) is_grouped: bool,
+    pub(super) address: Option<Address>,
+    pub(super) hold: Option<HoldReason>,
+    /// The note about its mute, if the sink shows such notes.
+    pub(super) mute: Option<Name>,
+    /// Whether former recipients in the same account have an open alert with its ID.
+    pub(super) needs_own_id: bool,
+}
+
+impl Path {
+    fn new(selection: Selection, is_grouped: bool) -> Self {
+        Self {
+            selection,
+            is_selected: true,
+            identity: None,
+            is_grouped,
+            address: None,
+            hold: None,
+            mute: None,
+            needs_own_id: false,
+        }
+    }
+
+    pub(in crate::pipeline) fn escalate_after(&self) -> Duration {
+        if self.is_selected { self.selection.timing.escalate_after } else { Duration::ZERO }
+    }
+}
+
+impl Recipient<'_> {
+    pub(in crate::pipeline) fn id(&self, path: &Path) -> RecipientId {
+        RecipientId::new(self.integration, path.address)
+    }
+
+    /// Returns the way of an issue; `None` if the integration does not receive it.
+    ///
+    /// With the same recipients, an issue keeps its single alert or its group, because another one would notify them again.
+    pub(super) fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>, effects: &mut Effects) -> Option<Path> {
+        let integration = self.integration;
+        let selected = integration.select(issue);
+        if !selected.as_ref().is_ok_and(|selection| selection.group.is_none()) {
+            closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
+        }
+        let selection = match selected {
+            Ok(selection) => selection,
+            Err(rule) => return self.deselect(issue, rule, now),
+        };
+        let address = if issue.is_closed() { None } else { integration.address_of(issue) };
+        let identity = if self.lane.digest().contains(&issue.episode) {
+            Some(integration.digest_of(issue))
+        } else if self.lane.has_issue(&issue.key, issue.episode) {
+            return Some(Path { address, ..Path::new(selection, false) });
+        } else {
+            integration.group_key(&selection)
+        };
+        if !issue.is_closed() {
+            self.state.groups.follow_route(issue, identity.as_ref(), address, integration, effects);
+        }
+        let is_grouped = identity.is_some() || self.state.groups.lists(&issue.key);
+        Some(Path { identity, address, ..Path::new(selection, is_grouped) })
+    }
+
+    /// Returns the way of an issue that `rule` excludes, if the destination may have an alert for it.
+    fn deselect(&mut self, issue: &IssueEvent, rule: &'static str, now: DateTime<Utc>) -> Option<Path> {
+        let (groups, outbox) = (&mut self.state.groups, &mut self.lane.outbox);
+        let is_listed = groups.lists(&issue.key);
+        let is_inherited = if is_listed {
+            groups.is_inherited(&issue.key, outbox)
+        } else {
+            groups.remove(&issue.key);
+            if outbox.digest().contains(&issue.episode) {
+                outbox.drop_episode(&issue.key, issue.episode, now);
+            }
+            outbox.progress(issue)?.delivered().is_inherited
+        };
+        let shown = self.state.delivery(issue, self.lane).accepted.filter(|_| !is_inherited);
+        let hold = (self.integration.claim(issue, shown) == Claim::Resolution).then_some(HoldReason::Deselected(rule));
+        let defaults = self.integration.subscription().route(self.integration.policy(), issue);
+        Some(Path { is_selected: false, hold, ..Path::new(defaults, is_listed) })
+    }
+
+    /// Returns the former recipients of an issue, if their alert blocks its ID in the whole account.
+    fn former_owner(&self, issue: &IssueEvent, path: Option<&Path>) -> Option<RecipientId> {
+        path.filter(|path| !path.is_selected && !path.is_grouped && self.integration.profile().has_shared_ids())?;
+        Some(RecipientId::new(self.integration, self.lane.outbox.progress(issue)?.delivered().address))
+    }
+}
+
+/// Marks the paths whose alert the service would merge into that of former recipients.
+pub(in crate::pipeline) fn separate_ids(recipients: &[Recipient<'_>], paths: &mut [Option<Path>], issue: &IssueEvent) {
+    let former = recipients.iter().zip(&*paths).filter_map(|(one, path)| one.former_owner(issue, path.as_ref()));
+    for former in former.collect::<Vec<_>>() {
+        for (recipient, path) in recipients.iter().zip(&mut *paths) {
+            let Some(path) = path else { continue };
+            let id = recipient.id(path);
+            path.needs_own_id |= id.shares_destination(&former) && !id.is_same(&former);
+        }
+    }
+}
