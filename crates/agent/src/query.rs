@@ -108,7 +108,9 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
         Ok(state) => {
             let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), context);
             let registry = context.registry.clone();
-            let tools = Tools { registry, state, integrations, alerts, windows, handle: None, member: None };
+            let of_route = config.as_ref().filter(|_| matches!(request, Request::Route(_)));
+            let catalog = of_route.map(|config| config.catalog(&registry)).unwrap_or_default().into();
+            let tools = Tools { registry, state, integrations, alerts, catalog, windows, handle: None, member: None };
             answer_when_stopped(tools, &dir, config.as_ref(), request).await?
         }
         Err(error) if error.kind() == StoreErrorKind::InUse => control::send(&dir, &request)

@@ -7,11 +7,11 @@ pub(crate) mod holds;
 pub(crate) mod probe;
 pub(crate) mod readings;
 pub(crate) mod route;
+pub(crate) mod routing;
 pub(crate) mod series;
 pub(crate) mod status;
 pub(crate) mod status_line;
 pub(crate) mod summary;
-mod unrouted;
 
 use std::io::{self, ErrorKind, Write as _};
 

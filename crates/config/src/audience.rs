@@ -24,14 +24,18 @@ pub(crate) fn is_address(field: &Field) -> bool {
 
 /// Returns the same text for all spellings and orders of the same recipients. Its hash is saved, so it must never change.
 pub(crate) fn address(declared: &[Field], values: &FieldValues, destination: &str) -> String {
-    let normal = |name: &str| name.trim_start_matches('#').to_lowercase();
+    let normal = |name: &str| name.trim_start_matches('#').to_owned();
     let default = destination.split_once(':').map(|(_, channel)| normal(channel));
     let mut names = BTreeSet::new();
     for Field { key, .. } in declared.iter().filter(|field| is_address(field)) {
         names.extend(values.text(key).map(normal).filter(|name| Some(name) != default.as_ref()));
         names.extend(values.list(key).iter().map(|name| normal(name)));
         let tables = values.tables(key).iter().chain([values.map(key)]).filter(|table| !table.is_empty());
-        names.extend(tables.map(|table| json!(table).to_string()));
+        let words = |table: &BTreeMap<String, String>| {
+            let others = table.iter().filter(|(key, _)| *key != "type").map(|(_, value)| value);
+            table.get("type").into_iter().chain(others).cloned().collect::<Vec<_>>().join(" ")
+        };
+        names.extend(tables.map(words));
     }
     Vec::from_iter(names).join("\n")
 }

@@ -1,14 +1,17 @@
 //! Builds the components of a parsed configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
-use tidegate_detect::Detector;
 use tidegate_event::Resource;
 use tidegate_event::internal::{Kind, ResourceLabels};
+use tidegate_router::routing::Catalog;
 use tidegate_router::{AlertSettings, MuteWindow};
 
+use self::labels::SourceLabels;
+use self::named::NamedDetectors;
 use crate::document::Document;
 use crate::keys::{LABELS, SOURCE};
 use crate::read::text_of;
@@ -24,6 +27,7 @@ use crate::{
 };
 
 mod alerts;
+mod catalog;
 mod checks;
 mod fields;
 mod heartbeat;
@@ -83,25 +87,16 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let acknowledgement_timeout = builder.acknowledgement_timeout();
     let intake_token = builder.intake_token(&status);
     let heartbeat = builder.heartbeat();
-    let mut alerts = None;
-    let mut labels = ResourceLabels::default();
-    let (mut sources, intervals) = builder.sources(&mut alerts, &mut labels);
+    let Monitoring { sources, detectors, alerts, catalog } = builder.monitoring();
     if status.tls.is_some() && alerts.is_some() && intake_token.is_none() {
         builder.warn_of_tls_without_token();
     }
-    let (mut detectors, mut rules) = builder.detectors(&sources, intervals, &labels);
-    let mut named = named::NamedDetectors::default();
-    builder.rules(&sources, intervals, &mut named);
-    builder.checks(&mut sources, &mut named);
-    detectors.extend(named.detectors);
-    rules.extend(named.rules);
     let integrations = builder.integrations();
     #[cfg(feature = "forward")]
     builder.check_node_token(&sources, &status, intake_token.as_ref(), shared_state.as_ref());
     #[cfg(feature = "forward")]
     let sources = builder.node_agents(sources, &integrations);
     let mutes = builder.mutes();
-    let inhibit_rules = builder.inhibit_rules();
     let unreadable = report.unreadable.take();
     let warnings = report.finish(root)?;
     let configured = match root.get("detector").map(|node| &node.value) {
@@ -110,15 +105,14 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     };
     Ok(Plan {
         sources,
-        labels,
-        detectors,
-        rules,
+        catalog: Arc::new(catalog),
+        detectors: detectors.detectors,
+        rules: detectors.rules,
         configured,
-        named: named.names.into_iter().map(|(name, (table, _))| (name, table)).collect(),
+        named: detectors.names.into_iter().map(|(name, (table, _))| (name, table)).collect(),
         integrations,
         mutes,
         alerts,
-        inhibit_rules,
         guide,
         external_url,
         acknowledgement_timeout,
@@ -208,6 +202,19 @@ pub(crate) fn issue_kinds(document: &Document, root: &Table, registry: &Registry
     Builder { report: &Report::new(document).without_secrets(), registry, root }.issue_kinds()
 }
 
+/// Lists the issues of the parts without errors. Reads no secrets.
+pub(crate) fn possible_issues(document: &Document, root: &Table, registry: &Registry) -> Catalog {
+    Builder { report: &Report::new(document).without_secrets(), registry, root }.monitoring().catalog
+}
+
+/// The components that open issues.
+struct Monitoring {
+    sources: Vec<ConfiguredSource>,
+    detectors: NamedDetectors,
+    alerts: Option<AlertSettings>,
+    catalog: Catalog,
+}
+
 struct Builder<'a> {
     report: &'a Report<'a>,
     registry: &'a Registry,
@@ -215,6 +222,17 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
+    fn monitoring(&self) -> Monitoring {
+        let (mut alerts, mut labels) = (None, SourceLabels::default());
+        let (mut sources, intervals) = self.sources(&mut alerts, &mut labels);
+        let mut detectors = self.detectors(&sources, intervals, &labels.all);
+        self.rules(&sources, intervals, &mut detectors);
+        self.checks(&mut sources, &mut detectors);
+        let catalog = self.catalog(std::mem::take(&mut detectors.kinds), &sources, alerts.is_some());
+        let catalog = Catalog { labels: labels.all, inhibit_rules: self.inhibit_rules(), ..catalog };
+        Monitoring { sources, detectors, alerts, catalog }
+    }
+
     fn check_keys(&self) {
         for (key, _) in &self.root.entries {
             let name = key.name.as_str();
@@ -284,7 +302,7 @@ impl<'a> Builder<'a> {
     fn sources(
         &self,
         alerts: &mut Option<AlertSettings>,
-        labels: &mut ResourceLabels,
+        labels: &mut SourceLabels,
     ) -> (Vec<ConfiguredSource>, Intervals) {
         let (mut sources, mut intervals, mut names) = (Vec::new(), Intervals::default(), Names::new("source"));
         let mut clusters = BTreeMap::new();
@@ -331,7 +349,7 @@ impl<'a> Builder<'a> {
         node: &Node,
         names: &mut Names,
         alerts: &mut Option<AlertSettings>,
-        labels: &mut ResourceLabels,
+        labels: &mut SourceLabels,
     ) -> Option<ConfiguredSource> {
         let mut section = Section::new(self.report, node, SOURCE, "this source");
         let kind = section.required::<String>("type", "\"host\"");
@@ -361,10 +379,13 @@ impl<'a> Builder<'a> {
         };
         kind.clone_into(&mut section.kind);
         unreadable::skip_ca_file(&mut section);
-        let source = factory(&section).ok();
+        let mut source = factory(&section).ok();
         section.finish();
-        match &source {
-            Some(source) => self.labels(&section, &source.resources, labels),
+        match &mut source {
+            Some(source) => {
+                self.labels(&section, &source.resources, labels);
+                catalog::describe(&section, source);
+            }
             None if section.is_own(LABELS) => {}
             None => section.declare::<BTreeMap<String, String>>(LABELS),
         }
@@ -372,12 +393,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Builds the detectors and returns them with their rules in words.
-    fn detectors(
-        &self,
-        sources: &[ConfiguredSource],
-        intervals: Intervals,
-        labels: &ResourceLabels,
-    ) -> (Vec<Box<dyn Detector>>, BTreeMap<String, String>) {
+    fn detectors(&self, sources: &[ConfiguredSource], intervals: Intervals, labels: &ResourceLabels) -> NamedDetectors {
         let empty = Node { span: 0..0, value: Value::Table(Table::default()) };
         let table = match self.root.get("detector") {
             None => None,
@@ -392,7 +408,7 @@ impl<'a> Builder<'a> {
                 self.unknown_type("detector", &key.name, self.registry.detectors.keys(), &key.span);
             }
         }
-        let (mut detectors, mut rules) = (Vec::new(), BTreeMap::new());
+        let mut all = NamedDetectors::default();
         let has_kurrentdb_logs = sources.iter().any(|source| source.has_kurrentdb_logs);
         let has_targets = sources.iter().any(|source| source.has_targets);
         let has_source = |kind: &Kind| (has_kurrentdb_logs && kind.needs_log()) || (has_targets && kind.needs_target());
@@ -411,10 +427,11 @@ impl<'a> Builder<'a> {
                 continue;
             }
             let Some(built) = self.detector(kind, node, intervals, labels) else { continue };
-            detectors.extend(built.detector.map(|detector| limit_to_sources(detector, sources)));
-            rules.insert(kind.clone(), built.rule);
+            all.detectors.extend(built.detector.map(|detector| limit_to_sources(detector, sources)));
+            all.rules.insert(kind.clone(), built.rule);
+            all.kinds.push((built.kind, catalog::Input::Detector));
         }
-        (detectors, rules)
+        all
     }
 
     fn refuse_detector(&self, node: &Node, kind: &str) {

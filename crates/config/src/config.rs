@@ -117,6 +117,12 @@ impl Config {
         crate::build::issue_kinds(&self.document, &self.root, registry)
     }
 
+    /// Returns the issues that the valid parts of the file can open. Reads no secrets.
+    #[doc(hidden)]
+    pub fn catalog(&self, registry: &Registry) -> tidegate_router::routing::Catalog {
+        crate::build::possible_issues(&self.document, &self.root, registry)
+    }
+
     /// Deserializes the value of a top-level key, such as `integration`; `None` if it is missing. The rest of the file is not
     /// checked.
     ///

@@ -2,20 +2,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
 use tidegate_event::internal::{Kind, ResourceLabels};
 use tidegate_event::{EventKind, Guide};
-use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
+use tidegate_router::routing::{Catalog, Routing};
+use tidegate_router::{AlertSettings, Integration, MuteWindow, Router, RouterBuilder};
 
 use crate::{ConfigError, ConfiguredSource, SharedState, UnreadableSetting};
 
 /// The components of a valid configuration, built but not running yet.
 pub struct Plan {
     pub(crate) sources: Vec<ConfiguredSource>,
-    pub(crate) labels: ResourceLabels,
+    pub(crate) catalog: Arc<Catalog>,
     pub(crate) detectors: Vec<Box<dyn Detector>>,
     /// The rules of the detectors in words, by kind.
     pub(crate) rules: BTreeMap<String, String>,
@@ -26,7 +28,6 @@ pub struct Plan {
     pub(crate) integrations: Vec<PlannedIntegration>,
     pub(crate) mutes: Vec<MuteWindow>,
     pub(crate) alerts: Option<AlertSettings>,
-    pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
     pub(crate) acknowledgement_timeout: Option<Duration>,
@@ -120,7 +121,19 @@ impl Plan {
     /// Returns the labels of the sources.
     #[doc(hidden)]
     pub fn labels(&self) -> &ResourceLabels {
-        &self.labels
+        &self.catalog.labels
+    }
+
+    /// Returns the issues that the file can open.
+    #[doc(hidden)]
+    pub fn catalog(&self) -> &Arc<Catalog> {
+        &self.catalog
+    }
+
+    /// Returns the routing of these issues.
+    #[doc(hidden)]
+    pub fn routing(&self) -> Routing<'_> {
+        Routing::new(&self.catalog, self.integrations.iter().map(PlannedIntegration::integration), &self.mutes)
     }
 
     /// Iterates over the kinds of all active detectors, including those that are active by default.
@@ -294,11 +307,14 @@ impl Plan {
         let router = Router::builder().with_enabled_kinds(self.enabled_kinds());
         let router = router.with_detectors(self.detectors).with_mute_windows(self.mutes);
         let router = if self.alerts.is_some() { router.with_alert_source("alertmanager") } else { router };
-        let router = router.with_alert_settings(self.alerts.unwrap_or_default()).with_inhibit_rules(self.inhibit_rules);
+        let router = router
+            .with_alert_settings(self.alerts.unwrap_or_default())
+            .with_inhibit_rules(self.catalog.inhibit_rules.clone());
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         let router = self.external_url.into_iter().fold(router, RouterBuilder::with_external_url);
         let router = self.acknowledgement_timeout.into_iter().fold(router, RouterBuilder::with_acknowledgement_timeout);
         let router = self
+            .catalog
             .labels
             .iter()
             .fold(router, |router, (resource, labels)| router.with_labels(resource.clone(), labels.clone()));

@@ -2,7 +2,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::time::Duration;
 
-use tidegate_event::Resource;
+use tidegate_event::{Labels, Resource};
 use tidegate_source::{Inspection, Source, SourceError};
 
 /// A source with its settings that other components need.
@@ -20,6 +20,11 @@ pub struct ConfiguredSource {
     pub(crate) has_node_agents: bool,
     pub(crate) has_coverage: bool,
     pub(crate) last_metric: Option<&'static str>,
+    /// Its `type`, or `check`.
+    pub(crate) kind: String,
+    /// The names of its `[[source.consumer]]` tables.
+    pub(crate) consumers: Vec<String>,
+    pub(crate) include: Vec<String>,
     notes: Vec<String>,
     details: Option<Details>,
     probe: Option<Probe>,
@@ -54,6 +59,9 @@ impl ConfiguredSource {
             has_node_agents: false,
             has_coverage: false,
             last_metric: None,
+            kind: String::new(),
+            consumers: Vec::new(),
+            include: Vec::new(),
             notes: Vec::new(),
             details: None,
             probe: None,
@@ -179,7 +187,9 @@ impl ConfiguredSource {
     /// Rebuilds the source if other sources measure some of its nodes on their own machines.
     pub(crate) fn yield_to(mut self, measured: &[Resource]) -> Self {
         match self.yielding.take() {
-            Some(yielding) if !measured.is_empty() => yielding(measured),
+            Some(yielding) if !measured.is_empty() => {
+                Self { kind: self.kind, consumers: self.consumers, include: self.include, ..yielding(measured) }
+            }
             _ => self,
         }
     }
@@ -204,6 +214,21 @@ impl ConfiguredSource {
         return self.kurrentdb().map(tidegate_source_kurrentdb::KurrentDb::unmeasured_kinds);
         #[cfg(not(feature = "source-kurrentdb"))]
         None
+    }
+
+    /// Returns the patterns of its key `include`.
+    #[doc(hidden)]
+    pub fn included_metrics(&self) -> &[String] {
+        &self.include
+    }
+
+    #[cfg_attr(not(feature = "source-prometheus"), allow(unused_variables, clippy::unused_self))]
+    pub(crate) fn target_labels(&self, target: &Resource) -> Labels {
+        #[cfg(feature = "source-prometheus")]
+        if let Some(labels) = self.prometheus.as_ref().and_then(|source| source.labels(target)) {
+            return labels.clone();
+        }
+        Labels::new()
     }
 
     /// Returns the check of a `[[check]]`; `None` for other sources. The program has to pass heartbeats to it.

@@ -13,10 +13,10 @@ use crate::mute::{is_about_tidegate, names_kind};
 /// Alerts that match both sides do not mute each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InhibitRule {
-    source: Matchers,
-    target: Matchers,
-    equal: Vec<Name>,
-    own_issues: bool,
+    pub(crate) source: Matchers,
+    pub(crate) target: Matchers,
+    pub(crate) equal: Vec<Name>,
+    pub(crate) own_issues: bool,
 }
 
 impl InhibitRule {

@@ -21,6 +21,8 @@ mod reach;
 mod replay;
 mod route;
 mod route_settings;
+#[doc(hidden)]
+pub mod routing;
 mod saved;
 mod series_count;
 mod subscription;

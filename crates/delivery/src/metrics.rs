@@ -14,6 +14,7 @@ use wildmatch::WildMatch;
 /// ```
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetricSelection {
+    entries: Vec<String>,
     has_all: bool,
     of_sources: Vec<WildMatch>,
     essential: Vec<WildMatch>,
@@ -27,8 +28,9 @@ impl MetricSelection {
     ///   matches these only if it begins with that prefix.
     /// - Any other entry is a pattern, in which `*` matches any text, and `?` and `.` match one character.
     pub fn new(entries: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
-        let mut selection = Self { has_all: false, of_sources: Vec::new(), essential: Vec::new() };
+        let mut selection = Self { entries: Vec::new(), has_all: false, of_sources: Vec::new(), essential: Vec::new() };
         for entry in entries {
+            selection.entries.push(entry.as_ref().to_owned());
             match entry.as_ref() {
                 word if word.eq_ignore_ascii_case("all") => selection.has_all = true,
                 word if word.eq_ignore_ascii_case("essential") => selection.essential.push(WildMatch::new("*")),
@@ -54,6 +56,13 @@ impl MetricSelection {
             pattern.matches(name) || name.strip_suffix("_total").is_some_and(|name| pattern.matches(name))
         };
         self.has_all || self.of_sources.iter().any(matches)
+    }
+
+    /// Returns the entries that are patterns, as they were written.
+    #[doc(hidden)]
+    pub fn patterns(&self) -> impl Iterator<Item = &str> {
+        let is_word = |entry: &str| entry.eq_ignore_ascii_case("all") || entry.eq_ignore_ascii_case("essential");
+        self.entries.iter().map(String::as_str).filter(move |entry| !is_word(entry))
     }
 
     /// Returns whether it selects any essential metric.

@@ -4,6 +4,7 @@ mod incident;
 mod need;
 mod part;
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 pub use self::incident::Incident;
@@ -12,7 +13,8 @@ use self::incident::{
 };
 pub use self::need::{Machine, Metric, Need, Request};
 pub use self::part::Part;
-use crate::{IssueKey, LogLevel, Origin, Resource};
+use crate::Severity::{Critical, Error, Warning};
+use crate::{IssueKey, LogLevel, Origin, Resource, Severity};
 
 /// The kind of the issue for a shard whose active agent cannot load the integrations of the API.
 pub const API_INTEGRATIONS_FAILING: &str = "api-integrations-failing";
@@ -27,9 +29,10 @@ pub const TITLE: &str = "tidegate_title";
 const LOGGED_STOP: &[&str] = &["log-truncation", "node-fatal"];
 
 const KINDS: &[Kind] = &[
-    Kind::reserved("alerts-refused", "Refusal of new"),
-    Kind::reserved(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard"),
+    Kind::reserved("alerts-refused", "Refusal of new").rated(&[Critical]),
+    Kind::reserved(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard").rated(&[Critical]),
     Kind::new("archive-failing", "Archive failures on")
+        .rated(&[Error])
         .needs(&[Need::Log(LogLevel::Warning)])
         .unrelated_to_maintenance(),
     Kind::new("auto-scavenge-failed", "Failed auto-scavenge on")
@@ -40,6 +43,7 @@ const KINDS: &[Kind] = &[
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.incoming_grpc_calls"], "IncomingGrpcCalls"))])
         .part_of(OVERLOAD),
     Kind::reserved("certificate-expiry", "Certificate expiry of")
+        .sometimes(Critical)
         .needs(&[Need::Gossip, Need::Tls])
         .unrelated_to_maintenance(),
     Kind::new("client-leak", "Growing calls or connections on").needs(&[
@@ -47,14 +51,24 @@ const KINDS: &[Kind] = &[
         Need::Metric(&Metric::new(&["kurrentdb.kestrel_connections"], "Kestrel")),
     ]),
     Kind::reserved("cluster-consensus", "Problem with")
+        .rated(&[Error])
+        .sometimes(Warning)
         .needs(&[Need::Gossip])
         .explained_by(LOGGED_STOP)
         .symptom_of("cluster-unavailable")
         .caused_by_restart()
         .part_of(NODE_DOWN),
-    Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
-    Kind::new("connector-failed", "Failed").about(Part::Connector).needs(&[Need::Request(Request::Connectors)]),
+    Kind::reserved("cluster-unavailable", "Outage of")
+        .of_cluster()
+        .rated(&[Critical])
+        .needs(&[Need::Gossip])
+        .explained_by(LOGGED_STOP),
+    Kind::new("connector-failed", "Failed")
+        .rated(&[Error])
+        .about(Part::Connector)
+        .needs(&[Need::Request(Request::Connectors)]),
     Kind::new("consumer-lagging", "Lag of")
+        .rated(&[Warning, Error])
         .about(Part::Consumer)
         .needs(&[Need::Checkpoint])
         .symptom_of("cluster-unavailable")
@@ -62,41 +76,58 @@ const KINDS: &[Kind] = &[
     Kind::reserved("core-load", "High load on")
         .with_spikes()
         .needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
-    Kind::reserved("detector-failing", "Failure of detector"),
+    Kind::reserved("detector-failing", "Failure of detector").rated(&[Error]),
     Kind::reserved("disk-full-soon", "Fast growth of disk")
+        .sometimes(Critical)
         .about(Part::Volume)
         .needs(&[Need::Machine(Machine::Volumes)])
         .part_of(DISK),
     Kind::reserved("disk-usage", "High usage of disk")
+        .sometimes(Critical)
         .about(Part::Volume)
         .needs(&[Need::Machine(Machine::Volumes)])
         .part_of(DISK),
-    Kind::new("events-lost", "Lost events before").needs(&[Need::Gossip]).unrelated_to_maintenance().permanent(),
+    Kind::new("events-lost", "Lost events before")
+        .of_cluster()
+        .rated(&[Critical])
+        .sometimes(Warning)
+        .needs(&[Need::Gossip])
+        .unrelated_to_maintenance()
+        .permanent(),
     Kind::reserved("gc-pause", "Long garbage collection pauses on")
         .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
     Kind::reserved("issue-digest", "List of further issues for"),
     Kind::reserved("license-expiry", "License expiry of")
+        .sometimes(Critical)
         .needs(&[Need::Request(Request::License)])
         .unrelated_to_maintenance(),
     Kind::reserved("listener-unavailable", "Lost connection of integration").about(Part::Integration),
-    Kind::reserved("log-truncation", "Log truncation on").needs(&[Need::Log(LogLevel::Information)]),
-    Kind::reserved("memory-usage", "High memory usage on").with_spikes().needs(&[Need::Machine(Machine::Memory)]),
-    Kind::reserved("monitoring-down", "Monitoring outage of shard"),
+    Kind::reserved("log-truncation", "Log truncation on")
+        .rated(&[Error, Critical])
+        .needs(&[Need::Log(LogLevel::Information)]),
+    Kind::reserved("memory-usage", "High memory usage on")
+        .sometimes(Critical)
+        .with_spikes()
+        .needs(&[Need::Machine(Machine::Memory)]),
+    Kind::reserved("monitoring-down", "Monitoring outage of shard").rated(&[Critical]),
     Kind::reserved("node-fatal", "Fatal error on")
+        .rated(&[Critical])
         .needs(&[Need::Log(LogLevel::Error)])
         .only_with_source()
         .part_of(NODE_FATAL),
     Kind::reserved("node-restarting", "Repeated restarts of")
+        .rated(&[Error])
         .needs(&[Need::Gossip])
         .explained_by(LOGGED_STOP)
         .part_of(NODE_RESTARTING),
-    Kind::reserved(NOT_MEASURED, "Missing metrics of").part_of(MISSING_METRICS),
-    Kind::reserved("projection-faulted", "Faulted").about(Part::Projection).needs(&[
+    Kind::reserved(NOT_MEASURED, "Missing metrics of").rated(&[Error]).sometimes(Warning).part_of(MISSING_METRICS),
+    Kind::reserved("projection-faulted", "Faulted").rated(&[Error]).about(Part::Projection).needs(&[
         Need::Request(Request::Projections),
         Need::Metric(&Metric::of_projections(&["kurrentdb.projection_status"])),
     ]),
     Kind::reserved("projection-stalled", "Stalled")
+        .rated(&[Warning, Error])
         .about(Part::Projection)
         .needs(&[
             Need::Request(Request::Projections),
@@ -104,6 +135,7 @@ const KINDS: &[Kind] = &[
         ])
         .part_of(CONSUMER),
     Kind::reserved("projection-state-size", "Large state of")
+        .sometimes(Critical)
         .about(Part::Projection)
         .needs(&[Need::Metric(
             &Metric::of_projections(&["kurrentdb.projection_state_size_bound"])
@@ -125,17 +157,21 @@ const KINDS: &[Kind] = &[
         &Metric::of_optional_part(&["kurrentdb.indexes_secondary_gap_bytes"], "secondary index")
             .with_occasional("kurrentdb.indexes_secondary_lag_seconds"),
     )]),
-    Kind::new(SETTING_UNUSABLE, "Unusable setting of"),
-    Kind::reserved("sink-unavailable", "Failed deliveries to integration").about(Part::Integration),
-    Kind::reserved("source-unavailable", "Failure of source"),
+    Kind::new(SETTING_UNUSABLE, "Unusable setting of").rated(&[Warning, Error, Critical]),
+    Kind::reserved("sink-unavailable", "Failed deliveries to integration")
+        .rated(&[Error, Critical])
+        .about(Part::Integration),
+    Kind::reserved("source-unavailable", "Failure of source").rated(&[Error]),
     Kind::reserved("standby-missing", "Missing standby of shard"),
-    Kind::new("storage-errors", "Storage errors on").needs(&[Need::Log(LogLevel::Error)]),
-    Kind::reserved("store-failing", "Failure of tidegate's storage"),
+    Kind::new("storage-errors", "Storage errors on").rated(&[Warning, Error]).needs(&[Need::Log(LogLevel::Error)]),
+    Kind::reserved("store-failing", "Failure of tidegate's storage").rated(&[Warning, Error]),
     Kind::reserved("subscription-parked", "Parked messages of")
+        .sometimes(Critical)
         .about(Part::Subscription)
         .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))])
         .part_of(PARKED),
     Kind::reserved("subscription-stalled", "Stalled")
+        .rated(&[Warning, Error])
         .about(Part::Subscription)
         .needs(&[
             Need::Request(Request::Subscriptions),
@@ -150,10 +186,19 @@ const KINDS: &[Kind] = &[
         ])
         .part_of(CONSUMER),
     Kind::reserved("target-incomplete", "Incomplete metrics of").needs(&[Need::Target]).only_with_source(),
-    Kind::reserved("target-unavailable", "Missing metrics of").needs(&[Need::Target]).only_with_source(),
-    Kind::reserved("test-failed", "Failed test of integration").about(Part::Integration),
-    Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]).caused_by_restart(),
-    Kind::reserved("volume-missing", "Unusable volume").about(Part::Volume).needs(&[Need::NamedVolumes]),
+    Kind::reserved("target-unavailable", "Missing metrics of")
+        .rated(&[Error])
+        .needs(&[Need::Target])
+        .only_with_source(),
+    Kind::reserved("test-failed", "Failed test of integration").rated(&[Error]).about(Part::Integration),
+    Kind::reserved("unstable-leadership", "Frequent leader changes in")
+        .of_cluster()
+        .needs(&[Need::Gossip])
+        .caused_by_restart(),
+    Kind::reserved("volume-missing", "Unusable volume")
+        .rated(&[Error])
+        .about(Part::Volume)
+        .needs(&[Need::NamedVolumes]),
 ];
 
 /// A kind of issue of the detectors, the router or the agent.
@@ -166,6 +211,12 @@ pub struct Kind {
     pub title: &'static str,
     /// The meaning of the part of its resource.
     pub part: Part,
+    /// Whether its issues have no node.
+    pub is_of_cluster: bool,
+    /// The default severities, which the key `severity` replaces.
+    severities: &'static [Severity],
+    /// The severity of its second threshold, or of its lesser problems.
+    other_severity: Option<Severity>,
     /// The incident that such an issue can be a part of.
     pub incident: Option<Incident>,
     /// The data that its detector needs. Empty for the kinds about tidegate itself.
@@ -197,6 +248,9 @@ impl Kind {
             name,
             title,
             part: Part::Other,
+            is_of_cluster: false,
+            severities: &[Warning],
+            other_severity: None,
             incident: None,
             needs: &[],
             fallback: None,
@@ -221,7 +275,20 @@ impl Kind {
     }
 
     const fn about(self, part: Part) -> Self {
-        Self { part, ..self }
+        let is_of_cluster = matches!(part, Part::Connector | Part::Consumer | Part::Projection | Part::Subscription);
+        Self { part, is_of_cluster, ..self }
+    }
+
+    const fn of_cluster(self) -> Self {
+        Self { is_of_cluster: true, ..self }
+    }
+
+    const fn rated(self, severities: &'static [Severity]) -> Self {
+        Self { severities, ..self }
+    }
+
+    const fn sometimes(self, severity: Severity) -> Self {
+        Self { other_severity: Some(severity), ..self }
     }
 
     const fn or_else(self, fallback: Need) -> Self {
@@ -288,6 +355,15 @@ impl Kind {
             needs
         });
         &NEEDS
+    }
+
+    /// Returns the severities that its issues can have, with the `configured` value of the key `severity`.
+    pub fn severities(&self, configured: Option<Severity>) -> BTreeSet<Severity> {
+        let main = if configured.is_some() { configured.as_slice() } else { self.severities };
+        // A lesser problem is never more severe than the configured severity.
+        let other =
+            self.other_severity.filter(|other| *other == Critical || configured.is_none_or(|main| *other < main));
+        main.iter().copied().chain(other).collect()
     }
 
     /// Returns whether it needs the log of KurrentDB.

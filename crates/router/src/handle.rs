@@ -22,6 +22,7 @@ mod acknowledgements;
 mod alerts;
 mod log_lines;
 mod reconfigure;
+mod routing;
 mod stale;
 
 pub use log_lines::LogLines;

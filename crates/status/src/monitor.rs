@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, StatusCode};
 use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource};
+use tidegate_router::routing::{Catalog, Overview};
 use tidegate_router::{
     AlertStatus, Handle, Holds, Integration, Mute, OpenDeliveries, PendingIssue, Recipients, Records, RouterError,
     RouterErrorKind, RuleStatus, Snapshot, is_group,
@@ -40,6 +41,7 @@ pub(crate) struct Monitor {
     pub(crate) handle: Handle,
     pub(crate) peers: Option<Peers>,
     pub(crate) issue_kinds: Vec<String>,
+    catalog: Option<Arc<Catalog>>,
     pub(crate) reload: Option<Reload>,
     pub(crate) manual: Option<Manual>,
     pub(crate) logins: Logins,
@@ -100,6 +102,7 @@ impl Monitor {
             peers,
             logins: Logins::new(&page),
             issue_kinds: page.issue_kinds,
+            catalog: page.catalog,
             reload: page.reload,
             manual: page.manual.map(Manual::new),
             external_url: page.external_url,
@@ -226,6 +229,11 @@ impl Monitor {
 
     pub(crate) async fn pending_issues(&self, cluster: Option<Name>) -> Result<Vec<(Name, PendingIssue)>, Refusal> {
         in_time(self.handle.pending_issues(Resource { cluster, ..Resource::new() })).await
+    }
+
+    /// Returns the recipients of the built-in alerts; `None` without a catalog, or if the router does not respond.
+    pub(crate) async fn routing(&self) -> Option<Overview> {
+        Some(in_time(self.handle.routing_table(self.catalog.clone()?)).await.ok()?.overview(false))
     }
 
     pub(crate) async fn closed_issues(&self) -> Result<Vec<Arc<IssueEvent>>, Refusal> {

@@ -55,6 +55,7 @@ type Html = Result<Response, Refusal>;
 struct IntegrationsPage {
     layout: Layout,
     integrations: Vec<integrations::Integration>,
+    routing: Option<tidegate_router::routing::Overview>,
     letters: Result<Page<dead_letters::DeadLetter>, Refusal>,
     /// The result of a test.
     tested: Option<Result<Name, Refusal>>,
@@ -197,7 +198,7 @@ async fn show_integrations(monitor: &Monitor, paging: Paging, tested: Option<Res
     let integrations = integrations::list(monitor, Paging::all()).await?.items;
     let letters = dead_letters::list(monitor, paging.with_limit(ITEMS)).await;
     let layout = Layout::new(monitor, "Integrations");
-    Ok(html(&IntegrationsPage { layout, integrations, letters, tested }))
+    Ok(html(&IntegrationsPage { layout, integrations, routing: monitor.routing().await, letters, tested }))
 }
 
 async fn test(State(monitor): Shared, Id(name): Id) -> Html {

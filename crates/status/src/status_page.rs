@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::http::HeaderName;
 use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
+use tidegate_router::routing::Catalog;
 
 use crate::IntegrationStore;
 use crate::proxy::ExternalUrl;
@@ -23,6 +24,7 @@ pub struct StatusPage {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) integrations: Option<Arc<dyn IntegrationStore>>,
     pub(crate) issue_kinds: Vec<String>,
+    pub(crate) catalog: Option<Arc<Catalog>>,
     pub(crate) reload: Option<Reload>,
     pub(crate) manual: Option<PathBuf>,
 }
@@ -39,6 +41,7 @@ impl StatusPage {
             clock: Arc::new(SystemClock::new()),
             integrations: None,
             issue_kinds: Vec::new(),
+            catalog: None,
             reload: None,
             manual: None,
         }
@@ -125,6 +128,13 @@ impl StatusPage {
     /// Sets the kinds of issues that can be muted, to report misspelt ones. Default: none, so all are accepted.
     pub fn with_issue_kinds(mut self, kinds: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.issue_kinds = kinds.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Sets the issues that can open, so that the integrations page shows their recipients.
+    #[doc(hidden)]
+    pub fn with_catalog(mut self, catalog: Arc<Catalog>) -> Self {
+        self.catalog = Some(catalog);
         self
     }
 }

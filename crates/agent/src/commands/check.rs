@@ -8,7 +8,8 @@ mod series;
 
 use std::path::Path;
 
-use tidegate::config::ConfiguredSource;
+use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate_import::lost_destinations;
 
@@ -18,6 +19,7 @@ use crate::args::CheckArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::report::probe::probe;
+use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::configuration::Configuration;
 use crate::run::requests::Request;
@@ -34,24 +36,31 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let tls = certificate::read(plan)?;
     certificate::check_expiry(tls.as_ref())?;
     plan.shared_state().map(shard::check).transpose()?;
-    let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, args.verbose));
+    let detail = if args.verbose { summary::Detail::Severities } else { summary::Detail::Changed };
+    let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, detail));
     if let Some(address) = plan.status() {
         summary::Server::new(plan, tls.as_ref()).describe(&mut text, address);
     }
     summary::state(&mut text, plan.storage().dir(), plan.shared_state());
+    let routing = RoutingReport::new(plan);
+    text += &routing.table(args.verbose);
+    if let Some(running) = ask_agent(plan, &Request::Routing).await.and_then(|json| serde_json::from_str(&json).ok()) {
+        text += &routing.changes("Compared with the running agent, this file changes the recipients:", &running);
+    }
     if !args.verbose {
         text.push_str("Use --verbose to list all detector thresholds.\n");
     }
     // At the end, where people look.
-    let mut warnings = summary::warnings(plan) + &import_warnings(args.file()) + &left_open(&configuration).await;
+    let mut warnings = import_warnings(args.file()) + &left_open(&configuration).await;
     if !args.probe {
-        return Ok(text + &warnings);
+        return Ok(text + &routing.warnings(&FoundNames::new()) + &warnings);
     }
     screen.say(text);
     let integrations = configuration.integrations();
-    let mut plan = configuration.plan;
     let kinds = plan.enabled_kinds();
-    let detectors = plan.take_detectors();
+    // The report still reads the detectors of `plan`.
+    let copy = configuration.file.as_ref().map(|file| file.config.build(&context.registry)).transpose();
+    let detectors = copy.map_err(Failure::Config)?.map(|mut plan| plan.take_detectors()).unwrap_or_default();
     let probing = async {
         let mut failures = Vec::new();
         if let Some(settings) = plan.shared_state()
@@ -59,15 +68,17 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         {
             failures.push(format!("shard {}", settings.shard()));
         }
-        let mut round = Round::run(&plan, &kinds, detectors, Series::new(&integrations)).await;
+        let mut round = Round::run(plan, &kinds, detectors, Series::new(plan)).await;
         for source in plan.sources() {
             if !probe_source(source, &round, plan.storage().dir(), screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
-        screen.say(round.coverage(&plan, args.verbose));
+        screen.say(round.coverage(plan, args.verbose));
         warnings.push_str(&round.rules.report(screen));
-        warnings.push_str(&round.unused_overrides(&plan));
+        warnings.insert_str(0, &routing.warnings(&round.found_names(plan)));
+        warnings.push_str(&round.unused_overrides(plan, &warnings));
+        warnings.push_str(&round.unused_patterns(plan));
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
             failed_integrations += usize::from(!probe(integration, "", screen).await);
@@ -91,10 +102,13 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
 
 /// Asks the running agent about the alerts of integrations that are no longer in the file.
 async fn left_open(configuration: &Configuration) -> String {
-    let Some(dir) = configuration.plan.storage().dir().filter(|dir| dir.exists()) else { return String::new() };
     let integrations = configuration.integrations().iter().map(|one| one.name().to_string()).collect();
-    let answer = control::send(dir, &Request::LeftOpen { integrations }).await;
-    answer.ok().and_then(Result::ok).unwrap_or_default()
+    ask_agent(&configuration.plan, &Request::LeftOpen { integrations }).await.unwrap_or_default()
+}
+
+/// Returns the response of the running agent; `None` if there is none, or it cannot answer.
+async fn ask_agent(plan: &Plan, request: &Request) -> Option<String> {
+    control::send(plan.storage().dir().filter(|dir| dir.exists())?, request).await.ok()?.ok()
 }
 
 /// Queries the system that a source monitors and prints the result. Returns whether it can be read.

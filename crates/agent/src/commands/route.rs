@@ -21,7 +21,13 @@ pub(crate) async fn run(args: RouteArgs, context: &Context) -> Result<String, Fa
     };
     let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, context);
     let issue = route::issue(labels, &alerts, &context.registry).map_err(Failure::Failed)?;
-    let text = route::describe(&issue, &integrations, &holds::of_stopped_agent(Vec::new(), &windows));
+    let text = route::describe(
+        issue,
+        &config.catalog(&context.registry),
+        &integrations,
+        &windows,
+        &holds::of_stopped_agent(Vec::new(), &windows),
+    );
     query::print(text + "There is no state folder, so only the mutes in the file were checked, and no inhibitions.\n")
         .await
 }

@@ -167,8 +167,10 @@ fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String),
     let for_all_clusters = |one: &Integration| one.subscription().clone().with_clusters::<Name>([]);
     let plan = configuration.plan.without_sources();
     let plan = plan.map_integrations(|one| one.clone().with_subscription(for_all_clusters(&one)));
-    let mut text =
-        format!("Detectors and integrations of {name}, for all clusters:\n{}", summary::components(&plan, false));
+    let mut text = format!(
+        "Detectors and integrations of {name}, for all clusters:\n{}",
+        summary::components(&plan, summary::Detail::Changed)
+    );
     for planned in plan.integrations().iter().filter(|planned| planned.integration().subscription().is_muted()) {
         // Writing to a String cannot fail.
         let _ = writeln!(text, "warning: {} is muted and receives nothing", planned.integration().name());

@@ -5,25 +5,24 @@ use std::fmt::Write as _;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
-use tidegate::event::{EventKind, IssueEvent, Labels, Name, Severity, figure};
+use tidegate::config::{Plan, PlannedIntegration};
+use tidegate::event::{EventKind, IssueEvent, Labels, Name, Resource, Severity, figure};
 use tidegate::router::{Integration, Operator, Route};
 use tidegate::sink::Keeps;
 use tidegate::sinks::console::escape;
 
 use crate::program::PROGRAM;
 use crate::report::route::{labelled, list, own_issue};
-use crate::report::unrouted::fixed_kinds;
 
-pub(crate) fn warnings(plan: &Plan) -> String {
+/// `resources`: one for each way in which issues are routed.
+pub(crate) fn warnings(plan: &Plan, resources: &[&Resource]) -> String {
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
     let mut text = String::new();
-    // With 1,000 clusters, each search of the samples takes half a second.
     if integrations.iter().any(|one| one.subscription().has_escalation()) {
-        text += &late_first_steps(plan, &integrations);
-        text += &unseen_acknowledgements(plan);
+        text += &late_first_steps(plan, resources, &integrations);
+        text += &unseen_acknowledgements(plan, resources);
     }
-    text + &silent_members(plan) + &shared_aliases(plan)
+    text + &silent_members(plan, resources) + &shared_aliases(plan, resources)
 }
 
 /// Returns the pagers whose acknowledgements tidegate cannot see.
@@ -37,9 +36,9 @@ fn blind_pagers(plan: &Plan) -> impl Iterator<Item = &Integration> {
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if it groups issues below `critical`.
-fn silent_members(plan: &Plan) -> String {
+fn silent_members(plan: &Plan, resources: &[&Resource]) -> String {
     let groups_below_critical = |pager: &&Integration| {
-        let mut issues = samples(plan).filter(|issue| issue.severity < Severity::Critical);
+        let mut issues = samples(plan, resources).filter(|issue| issue.severity < Severity::Critical);
         issues.any(|issue| pager.select(&issue).is_ok_and(|selection| selection.group.is_some()))
     };
     let warning = |pager: &Integration| {
@@ -54,7 +53,7 @@ fn silent_members(plan: &Plan) -> String {
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
-fn unseen_acknowledgements(plan: &Plan) -> String {
+fn unseen_acknowledgements(plan: &Plan, resources: &[&Resource]) -> String {
     let integrations = || plan.integrations().iter().map(PlannedIntegration::integration);
     let delay =
         |integration: &Integration, issue: &IssueEvent| Some(integration.select(issue).ok()?.timing.escalate_after);
@@ -64,7 +63,7 @@ fn unseen_acknowledgements(plan: &Plan) -> String {
             let own = delay(pager, &issue)?;
             integrations().filter(|other| delay(other, &issue) > Some(own)).min_by_key(|other| delay(other, &issue))
         };
-        let Some(later) = samples(plan).find_map(later_step) else { continue };
+        let Some(later) = samples(plan, resources).find_map(later_step) else { continue };
         // Writing to a String cannot fail.
         let _ = writeln!(
             text,
@@ -78,10 +77,10 @@ fn unseen_acknowledgements(plan: &Plan) -> String {
 }
 
 /// Returns a warning for each integration that is the first to receive some issue, but only after `escalate_after`.
-fn late_first_steps(plan: &Plan, integrations: &[&Integration]) -> String {
+fn late_first_steps(plan: &Plan, resources: &[&Resource], integrations: &[&Integration]) -> String {
     let mut named: Vec<&Name> = Vec::new();
     let mut text = String::new();
-    for issue in samples(plan) {
+    for issue in samples(plan, resources) {
         let steps =
             integrations.iter().filter_map(|one| Some((one.select(&issue).ok()?.timing.escalate_after, one.name())));
         let Some((delay, name)) = steps.min() else { continue };
@@ -102,14 +101,14 @@ fn late_first_steps(plan: &Plan, integrations: &[&Integration]) -> String {
 }
 
 /// Returns a warning for each pair of Opsgenie integrations that send some issue with the same alias.
-fn shared_aliases(plan: &Plan) -> String {
+fn shared_aliases(plan: &Plan, resources: &[&Resource]) -> String {
     let planned = plan.integrations().iter().filter(|one| one.kind() == "opsgenie");
     let integrations: Vec<&Integration> = planned.map(PlannedIntegration::integration).collect();
     if integrations.len() < 2 {
         return String::new();
     }
     let mut pairs = BTreeSet::new();
-    for issue in samples(plan) {
+    for issue in samples(plan, resources) {
         let mut steps: Vec<_> = integrations.iter().filter_map(|one| Some((one, one.select(&issue).ok()?))).collect();
         steps.sort_by_key(|(_, selection)| selection.timing.escalate_after);
         let mut creators = HashMap::new();
@@ -131,20 +130,25 @@ fn shared_aliases(plan: &Plan) -> String {
     pairs.into_iter().map(warning).collect()
 }
 
-/// Returns the issues of the detectors, and an alert for each route; the most severe first. They are created one by one,
-/// because 1,000 clusters have 300,000.
-fn samples(plan: &Plan) -> impl Iterator<Item = IssueEvent> {
+/// Returns the issues of the detectors, and an alert for each route; the most severe first.
+fn samples(plan: &Plan, resources: &[&Resource]) -> impl Iterator<Item = IssueEvent> {
     let now = SystemClock::new().now();
-    let of_severity = move |severity| detected(plan, severity, now).chain(alerts(plan, severity, now));
+    let of_severity = move |severity| detected(plan, resources, severity, now).chain(alerts(plan, severity, now));
     Severity::ALL.into_iter().rev().flat_map(of_severity)
 }
 
-fn detected(plan: &Plan, severity: Severity, now: DateTime<Utc>) -> impl Iterator<Item = IssueEvent> {
+fn detected(
+    plan: &Plan,
+    resources: &[&Resource],
+    severity: Severity,
+    now: DateTime<Utc>,
+) -> impl Iterator<Item = IssueEvent> {
     // No detector has the severity `info` by default.
-    let kinds = move || fixed_kinds(plan).filter(move |_| severity > Severity::Info);
-    let resources = plan.sources().iter().flat_map(ConfiguredSource::resources);
-    resources.flat_map(move |resource| {
-        kinds().map(move |kind| labelled(plan, own_issue(kind, resource.clone(), severity, now)))
+    let kinds = move || {
+        plan.detectors().filter(move |kind| plan.detector_table(kind) == "detector" && severity > Severity::Info)
+    };
+    resources.iter().flat_map(move |resource| {
+        kinds().map(move |kind| labelled(plan, own_issue(kind, (*resource).clone(), severity, now)))
     })
 }
 

@@ -5,12 +5,13 @@ use std::fmt::Write as _;
 use chrono::{DateTime, Utc};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{Plan, Registry};
-use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
-use tidegate::router::{AlertSettings, Holds, Integration, Selection};
+use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Resource, Severity};
+use tidegate::router::routing::{Catalog, Target};
+use tidegate::router::{AlertSettings, Holds, Integration, MuteWindow, Selection};
 use tidegate::sinks::console::escape;
 
 use crate::report::holds;
-use crate::report::summary::row;
+use crate::report::summary::{row, severities};
 
 /// Returns the issue with this view as labels.
 pub(crate) fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<IssueEvent, String> {
@@ -36,7 +37,37 @@ pub(crate) fn labelled(plan: &Plan, issue: IssueEvent) -> IssueEvent {
     IssueEvent { key: plan.labels().apply(issue.key), ..issue }
 }
 
-pub(crate) fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
+/// Describes the recipients of an issue, with the labels that its source, rule or check would add.
+pub(crate) fn describe(
+    mut issue: IssueEvent,
+    catalog: &Catalog,
+    integrations: &[Integration],
+    windows: &[MuteWindow],
+    holds: &Holds,
+) -> String {
+    let kind = catalog.kind(issue.key.kind()).filter(|_| issue.key.origin() == Origin::Own);
+    let extra = kind.iter().flat_map(|kind| kind.labels.iter()).chain(issue.key.extra_labels().iter());
+    let extra = extra.map(|(name, value)| (name.clone(), value.clone())).collect();
+    issue.key = catalog.labels.apply(issue.key.with_extra_labels(extra));
+    let mut text = routes(&issue, integrations, holds);
+    let Some(possible) = kind.map(|kind| kind.severities_of(&issue.key.label_view(None))) else { return text };
+    // Writing to a String cannot fail.
+    let _ = if possible.is_empty() {
+        writeln!(text, "The configuration turns this alert off, so it goes to nobody.")
+    } else if possible.contains(&issue.severity) {
+        writeln!(text, "It goes to {}.", escape(&Target::list(&Target::all(&issue, integrations, windows))))
+    } else {
+        writeln!(
+            text,
+            "With this configuration, its severity is {}, and never {}.",
+            severities(possible),
+            issue.severity
+        )
+    };
+    text
+}
+
+fn routes(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
     let (mut receivers, mut others) = (String::new(), String::new());
     // Writing to a String cannot fail.
     for integration in integrations {

@@ -1,27 +1,39 @@
 //! The summary of a configuration: one line for each component and setting.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use tidegate::base::{Clock, Secret, SystemClock};
+use tidegate::base::Secret;
 use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration, SharedState};
 use tidegate::event::Severity;
 use tidegate::router::RouteSettings;
+use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 
-use crate::report::unrouted;
+use crate::report::routing::RoutingReport;
 
-/// Describes all sources and integrations, and the detectors that the file changes. `verbose` lists all detectors
-/// and routes.
-pub(crate) fn components(plan: &Plan, verbose: bool) -> String {
+/// The detectors and routes that a summary lists.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// Only the detectors that the file changes.
+    Changed,
+    /// All of them. The agent saves this summary, and compares it with the next one.
+    All,
+    /// Also the severities of each detector.
+    Severities,
+}
+
+/// Describes the sources, detectors and integrations.
+pub(crate) fn components(plan: &Plan, detail: Detail) -> String {
     let mut text = String::new();
     for one in plan.sources() {
         source(&mut text, one);
     }
     alert_source(&mut text, plan);
-    detectors_and_integrations(&mut text, plan, verbose);
+    detectors_and_integrations(&mut text, plan, detail);
     text
 }
 
@@ -52,10 +64,20 @@ fn access(token: Option<&Secret>) -> &'static str {
     if token.is_some() { "with the token" } else { "from this machine only" }
 }
 
-pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose: bool) {
+pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, detail: Detail) {
+    let verbose = detail != Detail::Changed;
     let (shown, others): (Vec<_>, Vec<_>) = plan.detectors().partition(|kind| verbose || plan.is_configured(kind));
     for kind in shown {
         row(text, plan.detector_table(kind), &format!("{kind}: {}", plan.detector_rule(kind)));
+        if let Some(kind) = plan.catalog().kind(kind).filter(|_| detail == Detail::Severities) {
+            let overrides = kind.overrides.iter().filter(|(_, severities)| *severities != kind.severities);
+            let overrides = overrides.map(|(selector, all)| format!("for {selector}: {}", severities(all)));
+            row(
+                text,
+                "  severity",
+                &[severities(&kind.severities)].into_iter().chain(overrides).collect::<Vec<_>>().join("; "),
+            );
+        }
     }
     if !others.is_empty() {
         row(text, "detectors", &format!("{} with their defaults", others.len()));
@@ -71,6 +93,14 @@ pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose
     for window in plan.mutes() {
         let reason = if window.reason().is_empty() { String::new() } else { format!(" ({})", window.reason()) };
         row(text, "mute", &format!("{}: {}{reason}", window.matcher(), window.schedule()));
+    }
+}
+
+pub(crate) fn severities(all: &BTreeSet<Severity>) -> String {
+    if all.is_empty() {
+        "turned off".to_owned()
+    } else {
+        all.iter().map(|one| one.as_str()).collect::<Vec<_>>().join(" or ")
     }
 }
 
@@ -128,56 +158,7 @@ pub(crate) fn state(text: &mut String, dir: Option<&Path>, shared: Option<&Share
 
 /// Returns the warnings about single values, and about components that do not fit together.
 pub(crate) fn warnings(plan: &Plan) -> String {
-    let values = plan.warnings().iter().map(|warning| format!("warning: {}\n", escape(&warning.to_string())));
-    values.chain([mismatches(plan)]).collect()
-}
-
-/// Returns a warning if there is no source, for each integration and mute whose clusters none monitors, and for own
-/// issues that no integration receives.
-fn mismatches(plan: &Plan) -> String {
-    if plan.sources().is_empty() && !plan.accepts_alerts() {
-        let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
-        return format!(
-            "warning: there is no [[source]], so {rest}; add one, such as type = \"host\" for this machine\n"
-        );
-    }
-    // A source without resources may send events of any cluster.
-    if plan.accepts_alerts() || plan.sources().iter().any(|source| source.resources().is_empty()) {
-        return unrouted::warnings(plan);
-    }
-    let resources: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::resources).collect();
-    let monitored: Vec<_> = resources.iter().filter_map(|resource| resource.cluster.as_deref()).collect();
-    let mut text = String::new();
-    for integration in plan.integrations().iter().map(PlannedIntegration::integration) {
-        let clusters: Vec<_> = integration.subscription().clusters().map(|cluster| &**cluster).collect();
-        if !clusters.is_empty() && !monitored.iter().any(|cluster| clusters.contains(cluster)) {
-            // Writing to a String cannot fail.
-            let _ = writeln!(
-                text,
-                "warning: integration {} accepts only events of {}, which no source monitors; set `cluster` in the \
-                 source or correct `cluster_ids`",
-                integration.name(),
-                escape(&clusters.join(", "))
-            );
-        }
-    }
-    // A wrong cluster is the likely cause of lost issues, and has its warning already.
-    if text.is_empty() {
-        text = unrouted::warnings(plan);
-    }
-    let muted = plan.mutes().iter().filter_map(|window| window.matcher().resource.cluster.as_deref());
-    for cluster in muted.filter(|cluster| !monitored.contains(cluster)) {
-        let _ = writeln!(
-            text,
-            "warning: a [[mute]] is for the cluster {}, which no source monitors; correct `cluster`",
-            escape(cluster)
-        );
-    }
-    let now = SystemClock::new().now();
-    for window in plan.mutes().iter().filter(|window| window.schedule().has_ended(now)) {
-        let _ = writeln!(text, "warning: a [[mute]] has ended: {}; correct or remove it", window.schedule());
-    }
-    text
+    RoutingReport::new(plan).warnings(&FoundNames::new())
 }
 
 /// Describes an integration: `ops (On-call team): issues, notifications from warning of orders to slack:C0123456789`.

@@ -12,6 +12,7 @@ use tidegate::config::{
 use tidegate::event::{Guide, Name};
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
+use tidegate::router::routing::Catalog;
 use tidegate::router::{Integration, RouterBuilder};
 use tidegate::sinks::console::escape;
 use tidegate::status::{Bound, Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
@@ -47,6 +48,7 @@ pub(crate) struct ConfigFile {
     /// The integrations in the state folder, which are part of the plan too.
     pub(crate) created: Created,
     pub(crate) unreadable: Vec<UnreadableSetting>,
+    pub(crate) catalog: Arc<Catalog>,
 }
 
 impl ConfigFile {
@@ -135,7 +137,14 @@ impl Configuration {
         }
         let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(default_guide());
         let unreadable = plan.unreadable().to_vec();
-        let file = ConfigFile { path: path.to_owned(), config, integrations, created, unreadable };
+        let file = ConfigFile {
+            path: path.to_owned(),
+            config,
+            integrations,
+            created,
+            unreadable,
+            catalog: Arc::clone(plan.catalog()),
+        };
         Ok(Self { file: Some(file), plan })
     }
 
@@ -195,8 +204,8 @@ impl Configuration {
             }
         }
         summary::alert_source(&mut text, &self.plan);
-        summary::detectors_and_integrations(&mut text, &self.plan, false);
-        let components = summary::components(&self.plan, true);
+        summary::detectors_and_integrations(&mut text, &self.plan, summary::Detail::Changed);
+        let components = summary::components(&self.plan, summary::Detail::All);
         let warnings = summary::warnings(&self.plan);
         let tls = match certificate::read(&self.plan) {
             // A single agent runs without its server, and its session reports the cause.
@@ -306,7 +315,8 @@ pub(crate) async fn build(
     let mut unusable: Vec<_> = plan.unreadable().iter().cloned().map(Unusable::Unreadable).collect();
     // A server with a configured certificate must never use plain HTTP.
     let tls = if tls.is_some() { Ok(tls) } else { certificate::load(&plan) };
-    let page = status_page(&plan);
+    let catalog = Arc::clone(plan.catalog());
+    let page = status_page(&plan).with_catalog(Arc::clone(&catalog));
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
@@ -357,6 +367,7 @@ pub(crate) async fn build(
             state: state.clone(),
             integrations,
             alerts,
+            catalog,
             windows: Vec::new(),
             handle: Some(router.handle()),
             member: stores.member().cloned(),

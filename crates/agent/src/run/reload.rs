@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate::config::{ChangedSection, Config, Difference, Plan, Storage};
+use tidegate::router::routing::FoundNames;
 use tidegate::router::{Handle, RouterBuilder, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
@@ -25,6 +26,7 @@ use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
 use crate::report::readings::Readings;
+use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::configuration::{ConfigFile, Configuration, Socket, build};
 use crate::run::control::{self, Responder, Response};
@@ -284,10 +286,10 @@ impl Reloader {
         if is_renewed {
             certificate::check_expiry(tls.as_ref())?;
         }
-        let (components, warnings) = (summary::components(&plan, true), summary::warnings(&plan));
+        let components = summary::components(&plan, summary::Detail::All);
+        let routing = describe_routing(handle, before, &plan).await.map_err(|error| Failure::failed(&error))?;
         let schedule = schedule(&plan);
         check_stores(handle, self.term.as_ref()).await?;
-        let moves = moves::acknowledged(handle, &plan).await.map_err(|error| Failure::failed(&error))?;
         let mut applied = Vec::new();
         let ends_takeover = self.term.is_some() && cause.reads_files();
         if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
@@ -324,9 +326,8 @@ impl Reloader {
             // Writing to a String cannot fail.
             let _ = writeln!(text, "  integration {name} has another key or URL, so it receives the open issues again");
         }
-        text.push_str(&moves);
         summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
-        text.push_str(&warnings);
+        text.push_str(&routing);
         self.integrations.configure(&file);
         self.file = Some(file);
         Ok((session, text))
@@ -420,6 +421,14 @@ impl Reloader {
         self.context.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
         respond(request, Ok(text));
     }
+}
+
+/// Lists the changed recipients, the acknowledged issues that move, and the warnings.
+async fn describe_routing(handle: &Handle, before: &ConfigFile, plan: &Plan) -> Result<String, RouterError> {
+    let running = handle.routing_table(Arc::clone(&before.catalog)).await?;
+    let moves = moves::acknowledged(handle, plan).await?;
+    let routing = RoutingReport::new(plan);
+    Ok(routing.changes("The recipients have changed:", &running) + &moves + &routing.warnings(&FoundNames::new()))
 }
 
 /// Completes when the watched file has changed.

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Registry;
+use tidegate::router::routing::Catalog;
 use tidegate::router::{AlertSettings, Handle, Holds, Integration, MuteWindow, StateDir};
 
 use crate::failure::chain;
@@ -39,6 +40,8 @@ pub(crate) enum Request {
     Mute(mute::Request),
     Explain(explain::Request),
     Route(route::Request),
+    /// The recipients of the built-in alerts, as JSON.
+    Routing,
     /// The status without options.
     Status,
     StatusWith(status::Request),
@@ -53,6 +56,7 @@ pub(crate) struct Tools {
     pub(crate) state: StateDir,
     pub(crate) integrations: Vec<Integration>,
     pub(crate) alerts: AlertSettings,
+    pub(crate) catalog: Arc<Catalog>,
     /// The maintenance windows of a stopped agent. A running router has its own.
     pub(crate) windows: Vec<MuteWindow>,
     /// The running router, if there is one.
@@ -73,6 +77,7 @@ impl Tools {
             Request::Mute(request) => mute::answer(self, request).await,
             Request::Explain(request) => explain::answer(self, request).await,
             Request::Route(request) => route::answer(self, request).await,
+            Request::Routing => route::table(self).await,
             Request::Status => status::answer(self, status::Request::default()).await,
             Request::StatusWith(request) => status::answer(self, request).await,
             Request::Clusters(request) => clusters::answer(self.handle.as_ref(), request).await,

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use tidegate_detect::Detector;
 use tidegate_event::Origin;
 use tidegate_event::internal::Kind;
+use tidegate_router::routing::PossibleKind;
 
+use super::catalog::{self, Input};
 use super::{Builder, MAX_NAME, is_of_name};
 use crate::report::Problem;
 use crate::tree::Node;
@@ -14,20 +16,22 @@ use crate::{ConfigErrorKind, Section};
 /// The keys of the tables whose `name` is a kind of issue.
 const TABLES: [&str; 2] = ["rule", "check"];
 
-/// The detectors of the rules and checks, in the order of the file.
+/// The standard detectors, then those of the rules and checks in the order of the file.
 #[derive(Default)]
 pub(super) struct NamedDetectors {
     pub(super) detectors: Vec<Box<dyn Detector>>,
     /// The rules in words, by name.
     pub(super) rules: BTreeMap<String, String>,
-    /// The table and the line of each name.
+    pub(super) kinds: Vec<(PossibleKind, Input)>,
+    /// The table and the line of each rule and check.
     pub(super) names: BTreeMap<String, (&'static str, usize)>,
 }
 
 #[cfg_attr(not(feature = "rules"), allow(dead_code))]
 impl NamedDetectors {
-    /// Adds the detector of a section, with the [rule in words](Section::set_rule).
-    pub(super) fn add(&mut self, section: &Section<'_>, detector: Box<dyn Detector>) {
+    /// Adds the detector of a section, with the [rule in words](Section::set_rule). `check`: the name of its source.
+    pub(super) fn add(&mut self, section: &Section<'_>, detector: Box<dyn Detector>, check: Option<String>) {
+        self.kinds.push(catalog::named(section, check));
         self.rules.insert(section.name.clone(), section.rule.take());
         self.detectors.push(detector);
     }

@@ -3,11 +3,14 @@
 use std::fmt::Write as _;
 
 use tidegate_detect::Detector;
-use tidegate_event::internal::ResourceLabels;
+use tidegate_event::Severity;
+use tidegate_event::internal::{Kind, ResourceLabels};
+use tidegate_router::routing::PossibleKind;
 use tidegate_router::{Matcher, Matchers, Overrides, Selector};
 
 use super::Builder;
 use super::alerts::selector;
+use super::catalog::severities;
 use crate::Section;
 use crate::keys::{DETECTOR, OVERRIDE};
 use crate::section::Intervals;
@@ -21,6 +24,7 @@ pub(super) struct Built {
     /// `None` if it is turned off.
     pub(super) detector: Option<Box<dyn Detector>>,
     pub(super) rule: String,
+    pub(super) kind: PossibleKind,
 }
 
 impl Built {
@@ -46,6 +50,7 @@ impl Builder<'_> {
             return Some(default);
         }
         let mut rule = default.describe().to_owned();
+        let mut possible = default.kind;
         let all = default.detector.map_or_else(|| Overrides::turned_off(kind), Overrides::new);
         let mut all =
             labels.iter().fold(all, |all, (resource, labels)| all.with_labels(resource.clone(), labels.clone()));
@@ -67,12 +72,13 @@ impl Builder<'_> {
             {
                 let _ = write!(rule, ", severity {severity}");
             }
+            possible.overrides.push((selector.clone(), built.kind.severities));
             all = match built.detector {
                 Some(detector) => all.with_override(selector, detector),
                 None => all.without(selector),
             };
         }
-        Some(Built { detector: Some(Box::new(all)), rule })
+        Some(Built { detector: Some(Box::new(all)), rule, kind: possible })
     }
 
     fn build_detector(&self, kind: &str, section: &mut Section<'_>, intervals: Intervals) -> Option<Built> {
@@ -82,7 +88,17 @@ impl Builder<'_> {
         let is_enabled = section.common::<bool>("enabled").unwrap_or(true);
         let detector = (self.registry.detectors.get(kind)?.build)(section);
         section.finish();
-        Some(Built { detector: is_enabled.then_some(detector.ok()?), rule: section.rule.take() })
+        let built_in = Kind::named(kind);
+        let mut severities = severities(section, built_in, &[Severity::Warning, Severity::Error, Severity::Critical]);
+        severities.retain(|_| is_enabled);
+        let kind = PossibleKind {
+            name: kind.into(),
+            built_in,
+            severities,
+            has_series: built_in.is_none(),
+            ..PossibleKind::default()
+        };
+        Some(Built { detector: is_enabled.then_some(detector.ok()?), rule: section.rule.take(), kind })
     }
 }
 

@@ -45,7 +45,7 @@ fn rule(section: &Section<'_>, sources: &[ConfiguredSource], named: &mut NamedDe
         (false, None) => Err(section.refuse("a rule needs `metric` or `rate`, or one of `log`, `level` and `fields`")),
     };
     if let Ok(detector) = detector {
-        named.add(section, detector);
+        named.add(section, detector, None);
     }
 }
 

@@ -152,6 +152,11 @@ impl MuteSchedule {
         self
     }
 
+    /// Returns whether it applies at all times.
+    pub(crate) fn is_permanent(&self) -> bool {
+        matches!(&self.0, Schedule::Weekly { days, start, end, dates, .. } if days.len() == 7 && start == end && *dates == MuteDates::new())
+    }
+
     /// Returns whether no period follows.
     pub fn has_ended(&self, now: DateTime<Utc>) -> bool {
         match &self.0 {

@@ -75,7 +75,7 @@ impl Subscription {
         self.clusters.is_empty() && self.tenant.is_none()
     }
 
-    pub(super) fn covers_cluster(&self, cluster: Option<&Name>) -> bool {
+    pub(crate) fn covers_cluster(&self, cluster: Option<&Name>) -> bool {
         self.has_all_clusters() || cluster.is_some_and(|cluster| self.clusters.contains(cluster))
     }
 

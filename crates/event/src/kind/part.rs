@@ -32,6 +32,18 @@ impl Part {
         }
     }
 
+    /// Returns a part whose names are all `*`.
+    pub fn example(self) -> Option<&'static str> {
+        match self {
+            Self::Other => None,
+            Self::Connector => Some("connector *"),
+            Self::Consumer => Some("consumer *"),
+            Self::Projection => Some("projection *"),
+            Self::Subscription => Some("subscription * on *"),
+            Self::Integration | Self::Volume => Some("*"),
+        }
+    }
+
     /// Returns the labels of a part; none if it has another form.
     pub fn labels(self, part: &str) -> impl Iterator<Item = (&'static str, &str)> {
         let (first, second) = match self {

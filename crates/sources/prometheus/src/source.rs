@@ -80,6 +80,12 @@ impl Prometheus {
         self.shared.targets.iter().map(|target| target.resource.clone()).collect()
     }
 
+    /// Returns the configured labels of a target.
+    #[doc(hidden)]
+    pub fn labels(&self, target: &Resource) -> Option<&Labels> {
+        self.shared.targets.iter().find(|one| one.resource == *target).map(|one| &one.labels)
+    }
+
     /// Returns whether `include` and `exclude` select the metric of a target with this name.
     pub fn includes(&self, metric: &str) -> bool {
         self.shared.filter.includes(metric, tidegate_exposition::Part::Value)

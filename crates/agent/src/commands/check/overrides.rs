@@ -1,4 +1,4 @@
-//! Finds the overrides that match nothing, for `tidegate check --probe`.
+//! Collects the names that only a server knows, and finds the overrides that match none of them, for `tidegate check --probe`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,8 +6,9 @@ use std::sync::Arc;
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::Detector;
 use tidegate::detect::internal::{Variation, issue_resources};
-use tidegate::event::internal::Kind;
+use tidegate::event::internal::{Kind, Part};
 use tidegate::event::{Event, Resource, Signal};
+use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
 
 pub(super) struct Overrides {
@@ -27,15 +28,38 @@ impl Overrides {
     }
 
     pub(super) fn observe(&mut self, signals: &[Signal]) {
-        for signal in signals.iter().take_while(|_| !self.detectors.is_empty()) {
+        for signal in signals {
             if let Signal::Event(Event::Metric(sample)) = signal {
                 self.resources.extend(issue_resources(sample));
             }
         }
     }
 
+    /// Returns the values of the labels that the probe can list completely.
+    pub(super) fn names(&self, plan: &Plan) -> FoundNames {
+        let mut names = FoundNames::new();
+        for part in [Part::Connector, Part::Projection, Part::Subscription, Part::Volume] {
+            names.extend(part.names().iter().map(|label| (*label, BTreeSet::new())));
+            let resources = self.resources.iter().filter(|one| one.node.is_some() == (part == Part::Volume));
+            let parts = resources.filter_map(|one| one.part.as_deref()).filter(|name| !name.starts_with("queue "));
+            for (label, value) in parts.flat_map(|name| part.labels(name)) {
+                names.entry(label).or_default().insert(value.into());
+            }
+        }
+        // A source that neither polls nor names a node, such as one for pod logs, finds its nodes later.
+        let is_listed = |one: &ConfiguredSource| {
+            one.measure_interval().is_some()
+                || one.check().is_some()
+                || one.resources().iter().any(|it| it.node.is_some())
+        };
+        if plan.sources().iter().all(is_listed) {
+            names.insert("instance", self.resources.iter().filter_map(|one| one.node.clone()).collect());
+        }
+        names
+    }
+
     /// Returns the warnings. `is_complete`: whether the probe has read all data of the agent.
-    pub(super) fn report(&self, is_complete: bool) -> String {
+    pub(super) fn report(&self, is_complete: bool, earlier: &str) -> String {
         let mut warnings = Vec::new();
         for (kind, overrides) in &self.detectors {
             // Targets have labels of their own.
@@ -44,9 +68,10 @@ impl Overrides {
             } else {
                 "was not checked, because the probe lacks the data for it"
             };
-            let warning =
-                |selector: &String| format!("warning: the override {} of {} {problem}\n", escape(selector), kind.name);
-            warnings.extend(overrides.unused(&self.resources).iter().map(warning));
+            for selector in overrides.unused(&self.resources) {
+                let start = format!("warning: the override {} of {} ", escape(&selector), kind.name);
+                warnings.extend((!earlier.contains(&start)).then(|| format!("{start}{problem}\n")));
+            }
         }
         warnings.concat()
     }

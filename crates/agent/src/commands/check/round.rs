@@ -10,6 +10,7 @@ use tidegate::detect::Detector;
 use tidegate::detect::internal::CoverageTracker;
 use tidegate::event::internal::{METRICS_PART, SUPPLY, Shortage, Supply};
 use tidegate::event::{Event, Name, Signal};
+use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
 
 use super::overrides::Overrides;
@@ -88,8 +89,23 @@ impl Round {
         }
     }
 
-    pub(super) fn unused_overrides(&self, plan: &Plan) -> String {
-        self.overrides.report(self.failing.is_empty() && plan.sources().iter().all(|source| source.agents().is_none()))
+    /// Returns whether it has read all data of the agent.
+    fn is_complete(&self, plan: &Plan) -> bool {
+        self.failing.is_empty() && plan.sources().iter().all(|source| source.agents().is_none())
+    }
+
+    /// Returns the warnings about the overrides that `earlier` warnings do not name.
+    pub(super) fn unused_overrides(&self, plan: &Plan, earlier: &str) -> String {
+        self.overrides.report(self.is_complete(plan), earlier)
+    }
+
+    pub(super) fn unused_patterns(&self, plan: &Plan) -> String {
+        if self.is_complete(plan) { self.series.unused_patterns(plan) } else { String::new() }
+    }
+
+    /// Returns the names of the nodes, volumes and consumers, unless some may be missing.
+    pub(super) fn found_names(&self, plan: &Plan) -> FoundNames {
+        if self.is_complete(plan) { self.overrides.names(plan) } else { FoundNames::new() }
     }
 
     /// Returns the coverage as text.

@@ -1,28 +1,44 @@
 //! Counts the series that each integration would receive, for `tidegate check --probe`.
 
+use std::collections::BTreeSet;
+
 use chrono::TimeDelta;
+use tidegate::config::{Plan, PlannedIntegration};
 use tidegate::detect::Ratios;
 use tidegate::detect::internal::Essentials;
 use tidegate::event::internal::is_only_for_detectors;
-use tidegate::event::{Event, EventKind, Sample, SampleKind, Signal};
-use tidegate::router::{Integration, SeriesCount};
-use tidegate::sinks::console::Screen;
+use tidegate::event::text::nearest;
+use tidegate::event::{Event, EventKind, Name, Sample, SampleKind, Signal};
+use tidegate::router::{Integration, MetricSelection, SeriesCount};
+use tidegate::sinks::console::{Screen, escape};
 
 pub(super) struct Series {
     counts: Vec<(Integration, SeriesCount)>,
+    /// The names of all metrics.
+    names: BTreeSet<Name>,
+    /// Whether a source has `include`.
+    has_includes: bool,
     ratios: Ratios,
     essentials: Essentials,
 }
 
 impl Series {
-    pub(super) fn new(integrations: &[Integration]) -> Self {
-        let with_metrics = integrations.iter().filter(|one| one.subscription().kinds().contains(EventKind::Metric));
+    pub(super) fn new(plan: &Plan) -> Self {
+        let has_includes = plan.sources().iter().any(|source| !source.included_metrics().is_empty());
+        let integrations = plan.integrations().iter().map(PlannedIntegration::integration);
+        let with_metrics = integrations.filter(|one| one.subscription().kinds().contains(EventKind::Metric));
         let counts = with_metrics.map(|one| (one.clone(), SeriesCount::default())).collect();
-        Self { counts, ratios: Ratios::standard(), essentials: Essentials::default() }
+        Self {
+            counts,
+            names: BTreeSet::new(),
+            has_includes,
+            ratios: Ratios::standard(),
+            essentials: Essentials::default(),
+        }
     }
 
     pub(super) fn is_needed(&self) -> bool {
-        !self.counts.is_empty()
+        !self.counts.is_empty() || self.has_includes
     }
 
     pub(super) fn observe(&mut self, signal: &Signal) {
@@ -39,6 +55,7 @@ impl Series {
         for sample in &samples {
             self.essentials.observe(sample, &mut essentials);
         }
+        self.names.extend(samples.iter().chain(&essentials).map(|sample| sample.name.clone()));
         samples
             .iter()
             .chain(&essentials)
@@ -52,6 +69,39 @@ impl Series {
                 count.add([sample], integration.sink().profile());
             }
         }
+    }
+
+    /// Returns a warning for each pattern in `metrics` and `include` that matches no metric.
+    pub(super) fn unused_patterns(&self, plan: &Plan) -> String {
+        let mut warnings = String::new();
+        for (integration, _) in &self.counts {
+            let owner = format!("`metrics` of integration {}", integration.name());
+            warnings.extend(integration.subscription().metrics().patterns().filter_map(|one| self.unused(one, &owner)));
+        }
+        for source in plan.sources() {
+            let owner = format!("`include` of source {}", source.source().name());
+            warnings.extend(source.included_metrics().iter().filter_map(|one| self.unused(one, &owner)));
+        }
+        warnings
+    }
+
+    fn unused(&self, pattern: &str, owner: &str) -> Option<String> {
+        let selection = MetricSelection::new([pattern]);
+        if self.names.iter().any(|name| selection.includes(name)) {
+            return None;
+        }
+        // A prefix is compared with the starts of the names.
+        let text = pattern.trim_end_matches('*');
+        let starts = self.names.iter().flat_map(|name| {
+            let ends = name.match_indices(['.', '_']).map(|(index, _)| index + 1).filter(|_| text != pattern);
+            ends.chain([name.len()]).filter_map(|end| name.get(..end))
+        });
+        let star = if text == pattern { "" } else { "*" };
+        let hint = nearest(text, starts).map(|name| format!("; did you mean \"{}{star}\"?", escape(name)));
+        Some(format!(
+            "warning: the pattern {pattern:?} in {owner} matches no metric at present{}\n",
+            hint.unwrap_or_default()
+        ))
     }
 
     /// Prints the count and the cost of an integration. Returns its warning.

@@ -142,7 +142,8 @@ impl Reloader {
             self.set_membership(Some(Membership::new(member, &plan)));
         }
         let title = format!("Reloaded {} on this standby", escape(&file.path.display().to_string()));
-        let mut text = changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, true));
+        let mut text =
+            changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, summary::Detail::All));
         summary::certificate(&mut text, tls.as_ref().filter(|_| is_renewed));
         text.push_str(&summary::warnings(&plan));
         self.integrations.configure(&file);

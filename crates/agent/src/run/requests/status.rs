@@ -109,6 +109,7 @@ mod tests {
             state: StateDir::open(folder.path(), 1 << 30).await.expect("a new folder"),
             integrations: Vec::new(),
             alerts: AlertSettings::default(),
+            catalog: Arc::default(),
             windows: Vec::new(),
             handle: Some(handle.clone()),
             member: None,

@@ -1,0 +1,117 @@
+//! The recipients of the built-in alerts, and the warnings about alerts and selectors that miss each other.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::event::internal::SETTING_UNUSABLE;
+use tidegate::router::LISTENER_UNAVAILABLE;
+use tidegate::router::routing::{Cluster, FoundNames, Routing, Table, names};
+use tidegate::sinks::console::escape;
+
+use crate::report::chains;
+
+/// The kinds that need an optional setting, so that a file need not route them.
+const OPTIONAL_KINDS: [&str; 3] = [LISTENER_UNAVAILABLE, SETTING_UNUSABLE, "test-failed"];
+
+pub(crate) struct RoutingReport<'a> {
+    plan: &'a Plan,
+    routing: Routing<'a>,
+    table: Table,
+}
+
+impl<'a> RoutingReport<'a> {
+    pub(crate) fn new(plan: &'a Plan) -> Self {
+        let routing = plan.routing();
+        Self { plan, table: routing.table(), routing }
+    }
+
+    /// Returns the table. `verbose` names all clusters and kinds.
+    pub(crate) fn table(&self, verbose: bool) -> String {
+        if !self.detects() {
+            return String::new();
+        }
+        section("Who gets which alert:", self.table.overview(verbose).to_string().lines())
+    }
+
+    /// Lists the changes of the recipients below a title, if there are any.
+    pub(crate) fn changes(&self, title: &str, before: &Table) -> String {
+        section(title, self.table.changes_since(before).iter().map(String::as_str))
+    }
+
+    /// Returns the warnings about single values, and about components that do not fit together.
+    pub(crate) fn warnings(&self, found: &FoundNames) -> String {
+        let plan = self.plan;
+        let mut text: String = plan.warnings().iter().map(|one| warning(&one.to_string())).collect();
+        if plan.sources().is_empty() && !plan.accepts_alerts() {
+            let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
+            return text
+                + &warning(&format!(
+                    "there is no [[source]], so {rest}; add one, such as type = \"host\" for this machine"
+                ));
+        }
+        let unmatched = self.routing.unmatched(found);
+        text.extend(unmatched.iter().map(|one| warning(&format!("{} {}", one.subject, one.problem))));
+        // A wrong cluster is the likely cause of lost issues, and has its warning already.
+        if self.detects() && !unmatched.iter().any(|one| one.is_empty_scope) {
+            text += &self.lost();
+            text += &chains::warnings(plan, &Vec::from_iter(self.routing.distinct_resources()));
+        }
+        // An imported file keeps the past intervals of Alertmanager.
+        let now = SystemClock::new().now();
+        let ended = plan.mutes().iter().filter(|window| !plan.accepts_alerts() && window.schedule().has_ended(now));
+        text.extend(
+            ended.map(|window| warning(&format!("a [[mute]] has ended: {}; correct or remove it", window.schedule()))),
+        );
+        text
+    }
+
+    /// Returns false for a node agent that leaves all detectors to the central agent.
+    fn detects(&self) -> bool {
+        !self.plan.is_node_agent() || self.plan.detectors().next().is_some()
+    }
+
+    /// Returns the warnings about kinds that are lost at every severity. Clusters with the same kinds share one.
+    fn lost(&self) -> String {
+        let mut subjects = Vec::new();
+        let mut clusters: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
+        let has_loose_resource =
+            self.plan.sources().iter().flat_map(ConfiguredSource::resources).any(|one| one.cluster.is_none());
+        for (cluster, mut kinds) in self.table.lost() {
+            kinds.retain(|kind| !OPTIONAL_KINDS.contains(kind));
+            match cluster {
+                Cluster::Named(name) => _ = clusters.entry(kinds).or_default().insert(name),
+                Cluster::None => subjects.extend(has_loose_resource.then(|| ("without a cluster".to_owned(), kinds))),
+                Cluster::Agent => subjects.push(("about tidegate itself".to_owned(), kinds)),
+            }
+        }
+        let of_clusters = clusters.into_iter().map(|(kinds, clusters)| {
+            (format!("of {} {}", if clusters.len() == 1 { "cluster" } else { "clusters" }, names(clusters)), kinds)
+        });
+        let lost = of_clusters.chain(subjects).filter(|(_, kinds)| !kinds.is_empty());
+        let mut text: String = lost
+            .map(|(subject, kinds)| {
+                warning(&format!("no integration receives these issues {subject}: {}", names(kinds)))
+            })
+            .collect();
+        if !text.is_empty() {
+            text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");
+        }
+        text
+    }
+}
+
+fn warning(text: &str) -> String {
+    format!("warning: {}\n", escape(text))
+}
+
+/// Indents lines below a title. Without lines, the result is empty.
+fn section<'a>(title: &str, lines: impl Iterator<Item = &'a str>) -> String {
+    let mut text = String::new();
+    for line in lines {
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "  {}", escape(line));
+    }
+    if text.is_empty() { text } else { format!("{title}\n{text}") }
+}

@@ -1,0 +1,188 @@
+//! Computes the table.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tidegate_event::internal::Part;
+use tidegate_event::{Labels, Name, Severity};
+
+use super::{Cluster, Outcome, Row, Subject, Table, Target, most_common};
+use crate::routing::example::Example;
+use crate::routing::variants::{Variant, is_named, variants};
+use crate::routing::{Class, Place, PossibleKind, Routing};
+use crate::{Integration, Matcher, Matchers};
+
+type Entries = Vec<(Subject, Outcome)>;
+
+/// The issues to evaluate for each place of a class, and the integrations that may select them.
+struct Trial<'a> {
+    issues: Vec<(&'a PossibleKind, Variant)>,
+    integrations: Vec<&'a Integration>,
+}
+
+/// An issue for one route of an integration whose channel or responders may have a template.
+type Sample<'a> = (&'a Integration, &'a PossibleKind, &'a Labels, Severity);
+
+impl<'a> Routing<'a> {
+    /// Returns the recipients of all issues in the catalog.
+    pub fn table(&self) -> Table {
+        let mut notes = BTreeSet::new();
+        if self.catalog.accepts_alerts {
+            notes.insert("Prometheus alerts are not listed, because their labels are unknown.".to_owned());
+        }
+        let (values, conditions) = (self.catalog.values(), Vec::from_iter(self.conditions()));
+        let mut results: Vec<Entries> = Vec::new();
+        let mut clusters: BTreeMap<Cluster, Vec<(usize, &Place)>> = BTreeMap::new();
+        for class in &self.classes {
+            let trial = self.trial(class, &conditions, &values, &mut notes);
+            let samples = if class.places.len() > 1 { self.samples(&trial, class.first) } else { Vec::new() };
+            let mut by_addresses = BTreeMap::new();
+            for place in &class.places {
+                let result = *by_addresses.entry(self.addresses(&samples, place)).or_insert_with(|| {
+                    results.push(self.evaluate(&trial, place));
+                    results.len() - 1
+                });
+                let named = || place.resource.cluster.clone().map_or(Cluster::None, Cluster::Named);
+                clusters
+                    .entry(if place.is_agent { Cluster::Agent } else { named() })
+                    .or_default()
+                    .push((result, place));
+            }
+        }
+        Table { rows: rows(clusters, &results), notes }
+    }
+
+    /// `values`: the configured values of each label.
+    fn trial(
+        &self,
+        class: &Class<'a>,
+        conditions: &[&Matchers],
+        values: &BTreeMap<Name, BTreeSet<Name>>,
+        notes: &mut BTreeSet<String>,
+    ) -> Trial<'a> {
+        let conditions: Vec<&Matchers> = conditions.iter().copied().filter(|one| class.allows(one)).collect();
+        let mut issues = Vec::new();
+        for example in self.catalog.examples(class.first) {
+            let is_new = |matcher: &Matcher| match matcher.name() {
+                // A configured cluster or node has its own place.
+                name @ ("cluster" | "instance") => {
+                    example.is_open(name)
+                        && !class.first.is_agent
+                        && !values.get(name).into_iter().flatten().any(|value| is_named(matcher, value))
+                }
+                "part" => {
+                    example.kind.part() == Part::Other || example.kind.part().labels(matcher.value()).next().is_some()
+                }
+                name => example.is_open(name) || (example.may_get_from_series(name) && !values.contains_key(name)),
+            };
+            let mut all = BTreeMap::from([(String::new(), Variant::default())]);
+            for matchers in &conditions {
+                match variants(&example, matchers, is_new) {
+                    Ok(found) => all.extend(found.into_iter().map(|variant| (variant.text.clone(), variant))),
+                    Err(matcher) => _ = notes.insert(format!("The recipients also depend on {matcher}.")),
+                }
+            }
+            issues.extend(all.into_values().map(|variant| (example.kind, variant)));
+        }
+        let may_select = |one: &&Integration| {
+            let routes = one.subscription().routes();
+            class.may_be_in_scope(one)
+                && (routes.is_empty() || routes.iter().any(|route| class.allows(&route.selector().matchers)))
+        };
+        Trial { issues, integrations: self.alert_integrations().filter(may_select).collect() }
+    }
+
+    /// Returns the issues that show whether a template gives the places of a class different recipients.
+    fn samples<'t>(&self, trial: &'t Trial<'_>, place: &Place) -> Vec<Sample<'t>> {
+        let mut samples = BTreeMap::new();
+        for integration in trial.integrations.iter().filter(|one| one.audiences.is_some()) {
+            for (kind, Variant { names, .. }) in &trial.issues {
+                let example = self.catalog.example(kind, place, names);
+                for severity in kind.severities_of(&example.labels) {
+                    let Ok(selection) = integration.select(&example.issue(*severity)) else { continue };
+                    samples.insert(
+                        (integration.name(), selection.route, *severity),
+                        (*integration, *kind, names, *severity),
+                    );
+                }
+            }
+        }
+        samples.into_values().collect()
+    }
+
+    fn addresses(&self, samples: &[Sample<'_>], place: &Place) -> Vec<String> {
+        let address = |(integration, kind, names, severity): &Sample<'_>| {
+            Some(integration.addresses.as_ref()?(&self.catalog.example(kind, place, names).issue(*severity)))
+        };
+        samples.iter().filter_map(address).collect()
+    }
+
+    /// Returns the outcome of each kind, and those of the variants that differ from it.
+    fn evaluate(&self, trial: &Trial<'_>, place: &Place) -> Entries {
+        let mut entries = Entries::new();
+        for (kind, variant) in &trial.issues {
+            let outcome = self.outcome(&self.catalog.example(kind, place, &variant.names), &trial.integrations);
+            let of_kind = entries.iter().rfind(|(subject, _)| subject.only.is_empty()).map(|(_, outcome)| outcome);
+            if variant.text.is_empty() || of_kind != Some(&outcome) {
+                entries.push((Subject { kind: kind.name.clone(), only: variant.text.clone() }, outcome));
+            }
+        }
+        entries
+    }
+
+    fn outcome(&self, example: &Example<'_>, integrations: &[&Integration]) -> Outcome {
+        let severities = example.kind.severities_of(&example.labels);
+        let targets = |severity: &Severity| {
+            (*severity, Target::all(&example.issue(*severity), integrations.iter().copied(), self.windows))
+        };
+        let targets: BTreeMap<_, _> = severities.iter().map(targets).collect();
+        let is_selected = |severity| integrations.iter().any(|one| one.select(&example.issue(severity)).is_ok());
+        // A route may select a rule or a check by the labels of a series.
+        let may_be_lost = !example.kind.is_named && !targets.is_empty() && targets.values().all(Vec::is_empty);
+        Outcome {
+            is_lost: may_be_lost && !Severity::ALL.into_iter().any(is_selected),
+            is_overridden: *severities != example.kind.severities,
+            targets,
+        }
+    }
+}
+
+/// Combines the `results` for the places of each cluster.
+fn rows(clusters: BTreeMap<Cluster, Vec<(usize, &Place)>>, results: &[Entries]) -> Vec<Row> {
+    let mut rows: Vec<Row> = Vec::new();
+    let mut known: BTreeMap<BTreeSet<usize>, usize> = BTreeMap::new();
+    for (cluster, places) in clusters {
+        let parts: BTreeSet<usize> = places.iter().map(|(result, _)| *result).collect();
+        if let Some(row) = known.get(&parts).and_then(|row| rows.get_mut(*row)) {
+            row.clusters.insert(cluster);
+            continue;
+        }
+        let (entries, names_nodes) =
+            merge(places.iter().filter_map(|(result, place)| Some((results.get(*result)?, *place))));
+        known.extend((!names_nodes).then_some((parts, rows.len())));
+        rows.push(Row { clusters: [cluster].into(), entries });
+    }
+    rows
+}
+
+/// Returns the entries of a cluster, and whether any is about one node that differs from the others.
+fn merge<'a>(places: impl Iterator<Item = (&'a Entries, &'a Place)>) -> (Entries, bool) {
+    let mut all: BTreeMap<&Subject, Vec<(&Outcome, &Place)>> = BTreeMap::new();
+    for (entries, place) in places {
+        entries.iter().for_each(|(subject, outcome)| all.entry(subject).or_default().push((outcome, place)));
+    }
+    let (mut entries, mut names_nodes) = (BTreeMap::new(), false);
+    for (subject, outcomes) in &all {
+        let count = all.get(&Subject { kind: subject.kind.clone(), only: String::new() }).map_or(0, Vec::len);
+        // A variant that only some nodes have is listed for each of them.
+        let usual = most_common(outcomes.iter().map(|(outcome, _)| *outcome));
+        let usual = usual.filter(|_| outcomes.len() == count || subject.only.contains("instance="));
+        entries.extend(usual.map(|usual| ((*subject).clone(), usual.clone())));
+        for (outcome, place) in outcomes.iter().filter(|(outcome, _)| Some(*outcome) != usual) {
+            let node = format!("instance={:?}, {}", place.resource.node.as_deref().unwrap_or_default(), subject.only);
+            let only = node.trim_end_matches(", ").to_owned();
+            entries.insert(Subject { kind: subject.kind.clone(), only }, (*outcome).clone());
+            names_nodes = true;
+        }
+    }
+    (entries.into_iter().collect(), names_nodes)
+}
