@@ -25,10 +25,10 @@ pub(crate) fn is_address(field: &Field) -> bool {
 /// Returns the same text for all spellings and orders of the same recipients. Its hash is saved, so it must never change.
 pub(crate) fn address(declared: &[Field], values: &FieldValues, destination: &str) -> String {
     let normal = |name: &str| name.trim_start_matches('#').to_owned();
-    let default = destination.split_once(':').map(|(_, channel)| normal(channel));
+    let default = tidegate_router::Integration::default_address(destination);
     let mut names = BTreeSet::new();
     for Field { key, .. } in declared.iter().filter(|field| is_address(field)) {
-        names.extend(values.text(key).map(normal).filter(|name| Some(name) != default.as_ref()));
+        names.extend(values.text(key).map(normal).filter(|name| name != default));
         names.extend(values.list(key).iter().map(|name| normal(name)));
         let tables = values.tables(key).iter().chain([values.map(key)]).filter(|table| !table.is_empty());
         let words = |table: &BTreeMap<String, String>| {

@@ -1,6 +1,6 @@
 //! Decides what happens to an alert when the configuration changes.
 //!
-//! [`Handover`] compares the owner and the key of an integration with the saved ones, and [`Integration::claim`] compares an
+//! [`Handover`] compares the owner and the key of an integration with the saved ones, and [`Integration::has_moved`] compares an
 //! open issue with the present routes. Both work in the same way after a reload, a restart and a takeover.
 
 mod owner;
@@ -21,15 +21,6 @@ pub(crate) struct Address {
     pub(crate) hash: Option<Fingerprint>,
     /// The severity that has selected them.
     pub(crate) severity: Severity,
-}
-
-/// The updates for an alert whose integration no longer selects the issue.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Claim {
-    /// It shows the new severity, so that a later rise notifies again. It gets no reminders.
-    Updates,
-    /// It gets only an acknowledgement and the resolution.
-    Resolution,
 }
 
 /// The people whom an integration notifies of an issue.
@@ -78,8 +69,29 @@ impl Integration {
 
     /// Returns the address of an issue; `None` if the sink has no channels or responders.
     pub(crate) fn address_of(&self, issue: &IssueEvent) -> Option<Address> {
-        let text = self.addresses.as_ref()?(issue);
+        let text = self.address_text(issue)?;
         Some(Address { hash: (!text.is_empty()).then(|| Fingerprint::of_text(&text)), severity: issue.severity })
+    }
+
+    /// Returns the hash of each responder of an issue.
+    pub(crate) fn responders_of(&self, issue: &IssueEvent) -> Vec<Fingerprint> {
+        self.address_text(issue).unwrap_or_default().lines().map(Fingerprint::of_text).collect()
+    }
+
+    fn address_text(&self, issue: &IssueEvent) -> Option<String> {
+        let selected = self.addresses.as_ref().map(|address| address(issue));
+        if !self.profile().has_portable_receipts() {
+            return selected;
+        }
+        // The lane continues with another default channel, so that is an address too.
+        let default = || Self::default_address(self.profile().destination()).to_owned();
+        Some(selected.filter(|text| !text.is_empty()).unwrap_or_else(default))
+    }
+
+    /// Returns the channel in a destination such as `slack:#ops`.
+    #[doc(hidden)]
+    pub fn default_address(destination: &str) -> &str {
+        destination.split_once(':').map_or(destination, |(_, channel)| channel).trim_start_matches('#')
     }
 
     /// Returns whether an alert must move from the `saved` address to the `present` one.
@@ -91,17 +103,17 @@ impl Integration {
         saved.hash != present.hash && saved.hash != at_saved_severity()
     }
 
-    /// Returns the updates for an alert that it does not select. `shown`: the severity at the destination.
-    pub(crate) fn claim(&self, issue: &IssueEvent, shown: Option<Severity>) -> Claim {
+    /// Returns whether an alert that it does not select still shows the new severity, so that a higher one notifies again.
+    /// Otherwise it gets only an acknowledgement and the resolution. `shown`: the severity at the destination.
+    pub(crate) fn updates_deselected(&self, issue: &IssueEvent, shown: Option<Severity>) -> bool {
         let selects = |severity| self.select(&with_severity(issue, severity)).is_ok();
-        let gets_updates = match shown.filter(|_| issue.key.origin() == Origin::Own) {
+        match shown.filter(|_| issue.key.origin() == Origin::Own) {
             None => false,
             Some(shown) if shown < issue.severity => selects(shown),
             // An update pages again if someone has closed the alert in the pager.
             Some(shown) if shown == issue.severity && self.profile().keeps() == Keeps::Alerts => false,
             Some(_) => Severity::ALL.into_iter().any(selects),
-        };
-        if gets_updates { Claim::Updates } else { Claim::Resolution }
+        }
     }
 }
 

@@ -138,14 +138,19 @@ impl Pipeline {
                 recipient.pass_on(issue, &self.holds, ledger, now);
                 paths.push(recipient.route(&self.holds, issue, now, &mut effects));
             }
-            separate_ids(recipients, &mut paths, issue);
+            separate_ids(recipients, &paths, issue);
             let steps = steps(recipients, &paths, issue, now);
             let before = self.chains.observe(issue);
             if issue.is_closed() {
                 effects.changes.extend(self.chains.close(issue, longest_delay(recipients, &steps, issue)));
             } else {
-                let has_changed = before.is_some() || (number < new_events && issue.sequence == 1);
-                let arrivals = arrivals::update(self.chains.arrivals(&issue.key), recipients, &paths, has_changed, now);
+                let is_new = number < new_events && issue.sequence == 1;
+                if is_new && !steps.is_empty() {
+                    effects.changes.extend(self.join_service(issue, recipients, ledger));
+                }
+                let has_changed = before.is_some() || is_new;
+                let arrivals =
+                    arrivals::update(issue, self.chains.arrivals(&issue.key), recipients, &paths, has_changed, now);
                 effects.changes.extend(self.chains.set_arrivals(issue, arrivals));
             }
             let escalations = self.escalate(issue, recipients, &steps, before, now, &mut effects.changes);
@@ -218,6 +223,15 @@ impl Pipeline {
         for scope in self.holds.inhibitions.update(issue) {
             self.marked.extend(self.targets.of(&scope).cloned());
         }
+    }
+
+    /// Lets a new stream of a stopped service escalate together with the alert that has listed it.
+    fn join_service(&mut self, stream: &IssueEvent, recipients: &[Recipient<'_>], ledger: &Ledger) -> Option<Change> {
+        services::shared_incident(&stream.key)?;
+        let earlier = ledger.open().filter(|other| other.opened_at < stream.opened_at);
+        let integrations: Vec<_> = recipients.iter().map(Recipient::integration).collect();
+        let (first, _) = listed_streams(earlier, [stream], &integrations).pop()?;
+        self.chains.join(stream, first)
     }
 
     /// Returns the escalation of an open issue for each of its `steps`, by the index of the recipient.

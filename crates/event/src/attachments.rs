@@ -49,6 +49,9 @@ pub struct Saved {
     /// Whether a close only ends an alert whose issue continues elsewhere.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) moved: bool,
+    /// Whether a stream of a stopped service has recovered, and stays open until the streams that it lists have an issue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_streams: bool,
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.

@@ -285,6 +285,8 @@ struct Wire {
     problem: Option<WorstState>,
     #[serde(default)]
     moved: bool,
+    #[serde(default)]
+    waits_for_streams: bool,
 }
 
 #[derive(Serialize)]
@@ -325,6 +327,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             within_limit: wire.within_limit,
             problem: wire.problem.map(Arc::new),
             moved: wire.moved,
+            waits_for_streams: wire.waits_for_streams,
         };
         Ok(key)
     }

@@ -81,6 +81,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         within_limit: saved.within_limit,
         problem: None,
         moved: saved.moved,
+        waits_for_streams: saved.waits_for_streams,
     };
     key.transient_mut().agent = full.key.transient().agent;
     key.transient_mut().notice = full.notice();

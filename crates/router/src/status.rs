@@ -13,6 +13,9 @@ use crate::{RouterError, RouterErrorKind};
 pub struct Snapshot {
     /// The last event of each open issue, by key.
     pub issues: Vec<IssueEvent>,
+    /// The alerts of stopped services whose first stream has recovered, each with the open episode that continues it.
+    #[doc(hidden)]
+    pub continued: Vec<(IssueEvent, tidegate_event::EpisodeId)>,
     /// The retired resources with the reasons.
     pub retired: Vec<(Resource, String)>,
     /// The kinds of issue that are watched, by cluster or machine. It has those for which a source has sent data.

@@ -35,8 +35,6 @@ pub(crate) enum Inheritance {
     Keep,
     /// It is sent again if it is open and still selected.
     Resend,
-    /// Its message ends as moved, and it starts again in the new channel.
-    Move,
     /// The integration receives nothing about it.
     Drop,
 }
@@ -77,7 +75,9 @@ impl Handover<'_> {
         let profile = self.integration.profile();
         let has_same_account = profile.has_portable_receipts()
             && profile.credential_hash().is_some_and(|hash| self.saved.credential_hash == Some(hash));
-        !self.has_other_owner() && (has_same_account || !self.has_new_destination())
+        // Earlier versions did not save the channel of each alert.
+        let can_move = has_same_account && self.is_edited().is_some();
+        !self.has_other_owner() && (can_move || !self.has_new_destination())
     }
 
     /// Returns the effect on the delivery whose last event is `event`, in a lane that continues.
@@ -85,11 +85,8 @@ impl Handover<'_> {
         let is_visible = self.integration.subscription().may_read(event);
         match event {
             _ if self.has_new_tenant() && !is_visible => Inheritance::Drop,
-            Event::Issue(issue) if self.has_new_destination() => {
-                let has_own_channel = self.integration.address_of(issue).is_some_and(|address| address.hash.is_some());
-                // The edit renews its buttons, which name the destination.
-                if has_own_channel { Inheritance::Resend } else { Inheritance::Move }
-            }
+            // The edit renews its buttons, which name the destination. The pipeline moves it if its channel has changed.
+            Event::Issue(_) if self.has_new_destination() => Inheritance::Resend,
             _ if !self.has_new_key() && !self.has_new_destination() => Inheritance::Keep,
             // An alert outside the scope stays, so that it can be closed by its ID.
             Event::Issue(_) if is_visible || self.integration.profile().can_edit() => Inheritance::Resend,

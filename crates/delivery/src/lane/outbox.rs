@@ -71,6 +71,8 @@ pub(crate) struct Outbox {
     progressed: Vec<IssueKey>,
     /// The issues that the pipeline must route again, such as those that were moved into the digest.
     rerouted: Vec<IssueKey>,
+    /// The IDs of the alerts that former recipients have in the same account.
+    taken_ids: BTreeSet<String>,
     /// The hash of the router's name, if the destination is a pager.
     agent: Option<u32>,
     /// How far the machine's clock is ahead of `now`.
@@ -103,6 +105,7 @@ impl Outbox {
             saving: Saving::default(),
             progressed: Vec::new(),
             rerouted: Vec::new(),
+            taken_ids: BTreeSet::new(),
             agent: None,
             clock_offset: TimeDelta::zero(),
             is_last_run: false,

@@ -39,7 +39,7 @@ pub struct MuteMatcher {
     /// The episodes. The router ends the mute once all of them are resolved.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub episodes: BTreeSet<EpisodeId>,
-    /// Those of the episodes that a muted alert only lists, each with the highest severity that stays muted.
+    /// The streams that a muted alert lists, each with the highest severity that stays muted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) listed: BTreeMap<EpisodeId, tidegate_event::Severity>,
 }

@@ -248,6 +248,17 @@ impl Chains {
         if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
     }
 
+    /// Gives a new issue the times of another one, unless that is held.
+    pub(super) fn join(&mut self, issue: &IssueEvent, other: &IssueEvent) -> Option<Change> {
+        let earlier = self.all.get(&other.key).filter(|chain| !chain.open_of(other).is_held)?;
+        let open = OpenChain { restarted_at: Some(Chain::start(Some(earlier), other)), ..OpenChain::new(issue) };
+        let arrivals = earlier.arrivals.clone();
+        Some(self.update(issue, |chain| {
+            chain.open = Some(open);
+            chain.arrivals = arrivals;
+        }))
+    }
+
     pub(super) fn arrivals(&self, issue: &IssueKey) -> &[Arrival] {
         self.all.get(issue).map_or(&[], |chain| &chain.arrivals)
     }

@@ -38,6 +38,12 @@ impl Duplicate {
         if now < end { Self::Until(end) } else { Self::No }
     }
 
+    /// Returns the state of a stream that has other recipients than its cover now. It waits only until the pipeline has
+    /// applied the edit to all streams.
+    pub(super) fn separated(now: DateTime<Utc>) -> Self {
+        Self::Until(later(now, Duration::from_secs(1)))
+    }
+
     pub(super) fn reason(&self) -> Option<HoldReason> {
         match self {
             Self::No => None,

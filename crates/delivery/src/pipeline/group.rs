@@ -358,6 +358,7 @@ impl Group {
         let outgoing = self.progress(outbox).and_then(Progress::outgoing);
         if outgoing.is_none_or(|outgoing| outgoing.sequence != last.sequence) {
             outbox.put(&Arc::new(last.clone().into()), now);
+            outbox.separate_id(last);
         }
         outbox.set_held(&self.key, purpose == Purpose::ShowResponse, now);
         outbox.plan(last, Some(Plan::at_once(purpose)), now);

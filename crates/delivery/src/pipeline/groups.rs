@@ -226,9 +226,14 @@ impl Groups {
         }
     }
 
-    /// Returns whether only a former key has received the group of a member.
-    pub(super) fn is_inherited(&self, member: &IssueKey, outbox: &Outbox) -> bool {
-        self.find(member, None).and_then(|group| group.progress(outbox)).is_some_and(|it| it.delivered().is_inherited)
+    /// Returns the progress of the group of a member.
+    pub(super) fn progress<'a>(&self, member: &IssueKey, outbox: &'a Outbox) -> Option<Progress<'a>> {
+        self.find(member, None)?.progress(outbox)
+    }
+
+    /// Returns the address with which a group lists a member.
+    pub(super) fn listed_address(&self, member: &IssueKey) -> Option<Address> {
+        self.find(member, None)?.listings.get(member)?.address
     }
 
     /// Removes and returns the open groups that a handover has dropped from the outbox.

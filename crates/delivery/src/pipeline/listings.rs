@@ -34,6 +34,9 @@ pub(super) struct Listing {
     /// The channel or the responders that the member has selected. Earlier versions did not save them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) address: Option<Address>,
+    /// Its address before an edit, if it has stayed in the alert because `group_by` mixes recipients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) moved_from: Option<Address>,
     /// When the member has ended. Its own record has that.
     #[serde(skip)]
     pub(super) ended_at: Option<DateTime<Utc>>,
@@ -45,7 +48,17 @@ impl Record for Listing {
 
 impl Listing {
     pub(super) fn new(group: EpisodeId, member: EpisodeId, since: u32) -> Self {
-        Self { group, member, since, until: None, severity: None, previous: None, address: None, ended_at: None }
+        Self {
+            group,
+            member,
+            since,
+            until: None,
+            severity: None,
+            previous: None,
+            address: None,
+            moved_from: None,
+            ended_at: None,
+        }
     }
 
     /// Returns the severity of the member in an event, which is the last accepted one or later; `None` if it is not listed.
@@ -62,7 +75,13 @@ impl Listing {
         } else {
             self.severity_in(accepted).map(|shown| (sequence, shown))
         };
-        Self { severity, previous, address: self.address, ..Self::new(self.group, member.episode, self.since) }
+        Self {
+            severity,
+            previous,
+            address: self.address,
+            moved_from: self.moved_from,
+            ..Self::new(self.group, member.episode, self.since)
+        }
     }
 
     pub(super) fn is_in(&self, sequence: u32) -> bool {

@@ -63,13 +63,13 @@ impl HoldReason {
         match self {
             Self::Mute(id) => holds.mute(id).map_or_else(|| format!("by the mute {id}"), Mute::describe),
             Self::Inhibition(source) => Hold::Inhibited(source).to_string(),
-            Self::Delay(end) => format!("its hold has ended, and the delay after that ends at {}", figure::time(*end)),
+            Self::Delay(end) => format!("the mute or inhibition has ended, and it is sent at {}", figure::time(*end)),
             Self::Duplicate(cover) => format!("the alert for {cover} covers the same incident, until that alert ends"),
             Self::AfterDuplicate(end) => {
                 format!("another alert has covered the same incident, so this one waits until {}", figure::time(*end))
             }
             Self::Recovered => "it has recovered, and is sent only if the problem returns".to_owned(),
-            Self::Deselected(rule) => format!("it gets only the resolution, because {rule}"),
+            Self::Deselected(rule) => format!("it gets no pages or reminders, because {rule}"),
         }
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
+use tidegate_event::internal::saved;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, text};
 
 pub(super) use self::path::{Path, separate_ids};
@@ -284,7 +285,8 @@ impl<'a> Recipient<'a> {
         }
         let delay =
             is_held.then(|| HoldReason::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay)));
-        path.hold = reason.and_then(HoldReason::of).or(delay);
+        let has_recovered = saved(&issue.key).waits_for_streams && !self.has_alert(issue, path.identity.as_ref(), now);
+        path.hold = reason.and_then(HoldReason::of).or(delay).or(has_recovered.then_some(HoldReason::Recovered));
     }
 
     /// Passes an issue to its group, or treats it as a single one.
@@ -317,7 +319,8 @@ impl<'a> Recipient<'a> {
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
             self.put_single(event, placement, now);
-            if path.needs_own_id || self.has_passed_on(issue) {
+            self.lane.outbox.separate_id(issue);
+            if self.has_passed_on(issue) {
                 self.lane.outbox.use_own_id(issue);
             }
             return;

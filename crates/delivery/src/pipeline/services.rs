@@ -16,7 +16,7 @@ pub(super) fn shared_incident(issue: &IssueKey) -> Option<SharedIncident> {
 
 /// Returns the other `open` streams that the alerts for `shown` stand for, each after the issue that lists it.
 ///
-/// A stream is left out if it is more severe, or if any of the `integrations` sends it to other people.
+/// A stream is left out if it is more severe, or if any of the `integrations` routes it differently.
 pub fn listed_streams<'a, 'b>(
     shown: impl IntoIterator<Item = &'a IssueEvent>,
     open: impl IntoIterator<Item = &'b IssueEvent>,
@@ -30,9 +30,8 @@ pub fn listed_streams<'a, 'b>(
         episodes.insert(issue.episode);
     }
     let lists = |first: &IssueEvent, other: &IssueEvent| {
-        let has_same_recipients = |one: &&Integration| {
-            !one.alerts_people() || one.recipients_of(other).is_none_or(|its| one.recipients_of(first) == Some(its))
-        };
+        let has_same_recipients =
+            |one: &&Integration| !one.alerts_people() || one.recipients_of(other) == one.recipients_of(first);
         other.severity <= first.severity && integrations.iter().all(has_same_recipients)
     };
     let with_first = |other: &'b IssueEvent| {

@@ -165,8 +165,13 @@ impl Singles {
         let progress = outbox.episodes(issue).last();
         let unsent = progress.and_then(Progress::unsent);
         let cover = unsent.and_then(|unsent| self.cover(unsent, outbox));
+        let is_separated = cover.is_none() && self.is_separated(issue);
         let Some(single) = self.all.get_mut(issue) else { return };
-        single.duplicate = if unsent.is_some() { single.duplicate.next(issue, cover, now) } else { Duplicate::No };
+        single.duplicate = match unsent {
+            None => Duplicate::No,
+            Some(_) if is_separated => Duplicate::separated(now),
+            Some(_) => single.duplicate.next(issue, cover, now),
+        };
         // A problem that has ended while it was held needs no resolved message either.
         let stays_held = unsent.is_some() && single.waits_to_close() && progress.is_some_and(Progress::was_held);
         let is_held = single.placement.is_held || single.duplicate != Duplicate::No || stays_held;
@@ -174,6 +179,17 @@ impl Singles {
         // An alert that its integration no longer selects would not remind anyone.
         let can_cover = !is_held && !single.placement.is_deselected;
         self.set_unheld(issue, can_cover);
+    }
+
+    /// Returns whether a stream has other recipients or a higher severity than the one that has covered it.
+    fn is_separated(&self, stream: &IssueKey) -> bool {
+        let Some(own @ Single { duplicate: Duplicate::Covered(cover), .. }) = self.all.get(stream) else {
+            return false;
+        };
+        let severity = |single: &Single| single.last().map(|last| last.severity);
+        let differs =
+            |other: &Single| other.placement.recipients != own.placement.recipients || severity(other) < severity(own);
+        own.placement.recipients.is_some() && cover.kind() == stream.kind() && self.all.get(cover).is_none_or(differs)
     }
 
     /// Returns the issue of another alert about the incident that the destination has or gets, of at least the same severity.

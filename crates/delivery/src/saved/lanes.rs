@@ -121,12 +121,14 @@ impl SavedLanes {
             // The alerts in another destination stay as they are, but the events that wait for it go to this one.
             if is_moved {
                 let mut former = new_lane();
+                former.saved = saved;
                 former.restore(&records, events, now);
                 alerts.take_waiting(&former, now);
             }
             changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
             changes.push(alerts.saved.insert(LaneRecord { started_at: Some(now), ..new() }).put(alerts_key(name)));
         }
+        alerts.outbox.avoid_ids(removed.ids_of_other_keys(integration));
         Ok((Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved }, singles))
     }
 }

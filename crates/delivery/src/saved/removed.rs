@@ -158,6 +158,19 @@ impl RemovedIntegrations {
         former.map(|removed| removed.events.clone()).unwrap_or_default()
     }
 
+    /// Returns the IDs of the alerts that other keys have left open at the destination of an integration.
+    pub(crate) fn ids_of_other_keys(&self, integration: &Integration) -> impl Iterator<Item = String> {
+        let has_other_key = move |removed: &&Removed| {
+            let handover = Handover { saved: &removed.lane, integration };
+            !handover.has_new_destination() && handover.has_new_key()
+        };
+        let events = self.integrations.values().filter(has_other_key).flat_map(|removed| removed.events.values());
+        events.filter_map(|event| match &**event {
+            Event::Issue(issue) if !issue.is_closed() => Some(issue.key.id()),
+            _ => None,
+        })
+    }
+
     pub(crate) fn remove(&mut self, integration: &str) {
         self.integrations.remove(integration);
     }

@@ -34,9 +34,10 @@ impl Subscription {
         if lacks_labels { self.has_all_clusters() && self.routes.is_empty() } else { self.covers(event) }
     }
 
-    /// Returns whether a failure of `other` concerns the same people: both have the same tenant and a cluster in common.
+    /// Returns whether a failure of `other` concerns it: they have a cluster in common, and are not of different tenants.
     pub(crate) fn backs_up(&self, other: &Self) -> bool {
-        self.tenant == other.tenant && self.shares_cluster(&other.clusters)
+        self.tenant.as_ref().zip(other.tenant.as_ref()).is_none_or(|(own, its)| own == its)
+            && self.shares_cluster(&other.clusters)
     }
 
     /// Returns whether it selects one of `clusters`. An empty list stands for all.

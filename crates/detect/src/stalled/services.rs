@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Part, saved, set_problem, with_incident};
+use tidegate_event::internal::{Part, saved, set_problem, with_incident, with_saved};
 use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Severity, text};
 
 use super::SUBSCRIPTION;
@@ -112,7 +112,9 @@ impl Services {
             "This stream has recovered, but the others have not.".clone_into(&mut details.cause);
             details.remedy = issue.remedy.clone();
             describe(&mut details, &others);
-            findings.push(Finding::new(key, Condition::Met(details), now));
+            let mut waiting = saved(&key).clone();
+            waiting.waits_for_streams = true;
+            findings.push(Finding::new(with_saved(key, waiting), Condition::Met(details), now));
             self.kept.insert(own, (issue, cause));
         }
     }

@@ -209,6 +209,7 @@ impl Engine {
         Snapshot {
             tracks_coverage: self.issues.tracks_coverage(),
             issues,
+            continued: self.integrations.continued_alerts(self.issues.ledger()),
             retired: self.issues.retired(),
             coverage: self.issues.coverage(),
             sources: self.sources.status(),

@@ -146,17 +146,95 @@ async fn new_step_has_its_own_delay_and_postpones_no_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn failure_shortens_only_the_escalation_of_its_own_tenant() {
-    let (world, [chat, own, other]) = (World::new(), ["chat", "own", "other"].map(MockSink::new));
+async fn failure_does_not_shorten_the_escalation_of_another_tenant() {
+    let (world, [chat, own, other, operator]) = (World::new(), ["chat", "own", "other", "operator"].map(MockSink::new));
     chat.always(Response::Fail(SinkErrorKind::Unreachable));
     let scope = |tenant| routed("alertname=level").with_clusters(["orders"]).with_tenant_scope(tenant);
     let builder = world.router().with_integration(Integration::new("chat", chat, scope("a")));
     let builder = builder.with_integration(Integration::new("own", own.clone(), after_ten_minutes(scope("a"))));
-    let router =
-        run(builder.with_integration(Integration::new("other", other.clone(), after_ten_minutes(scope("b"))))).await;
+    let backup = Integration::new("operator", operator.clone(), after_ten_minutes(routed("alertname=level")));
+    let router = run(builder.with_integration(backup).with_integration(Integration::new(
+        "other",
+        other.clone(),
+        after_ten_minutes(scope("b")),
+    )))
+    .await;
     router.publish(world.level("a", 0.9)).await;
     wait(120).await;
-    assert_eq!((own.calls().len(), other.calls().len()), (1, 0));
+    assert_eq!((own.calls().len(), operator.calls().len(), other.calls().len()), (1, 1, 0));
     wait(500).await;
     assert_eq!(other.calls().len(), 1);
+}
+
+fn grouped(scope: Subscription) -> Subscription {
+    scope.with_route_defaults(RouteSettings::new().with_own_issues(true).with_group_by(["alertname"]))
+}
+
+#[tokio::test(start_paused = true)]
+async fn responder_that_stays_does_not_wait_for_the_escalation_again() {
+    for (responders, count) in [("a\nb", 3), ("b", 2)] {
+        let (world, sink) = (World::new(), pager("a"));
+        let step = Integration::new("ops", sink.clone(), after_ten_minutes(issues_and_notifications()));
+        let router = run(world.router().with_integration(step.clone().with_addresses(|_| "a".to_owned()))).await;
+        router.publish(world.level("a", 0.9)).await;
+        wait(610).await;
+        router.handle.replace(step.with_addresses(|_| responders.to_owned())).await.expect("valid");
+        wait(2).await;
+        assert_eq!(sink.calls().len(), count, "{responders}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_gets_its_own_id_whether_the_former_integration_stays_or_is_removed() {
+    for stays in [true, false] {
+        let (world, old, new) = (World::new(), pager("a"), pager("b"));
+        let team = |name, sink: &MockSink, cluster| {
+            Integration::new(name, sink.clone(), grouped(issues_and_notifications().with_clusters([cluster])))
+        };
+        let router = run(world.router().with_integration(team("a", &old, "orders"))).await;
+        router.publish(world.level("a", 0.9)).await;
+        wait(60).await;
+        router.stop().await;
+        let builder = world.router().with_integration(team("b", &new, "orders"));
+        let _router = run(if stays { builder.with_integration(team("a", &old, "billing")) } else { builder }).await;
+        wait(60).await;
+        assert_ne!(last(&new).key.pager_id(), last(&old).key.pager_id(), "{stays}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn member_of_a_mixed_group_moves_when_the_others_have_ended() {
+    let (world, sink) = (World::new(), MockSink::new("chat"));
+    let chat = Integration::new("ops", sink.clone(), grouped(issues_and_notifications()));
+    let router = run(world.router().with_integration(chat.clone().with_addresses(|_| "a".to_owned()))).await;
+    router.publish(world.level("a", 0.9)).await;
+    router.publish(world.level("b", 0.9)).await;
+    wait(600).await;
+    let first = last(&sink).episode;
+    let by_node = |issue: &IssueEvent| issue.key.resource().node.as_deref().unwrap_or_default().to_owned();
+    router.handle.replace(chat.with_addresses(by_node)).await.expect("valid");
+    wait(600).await;
+    assert_eq!(last(&sink).episode, first);
+    router.publish(world.level("a", 0.1)).await;
+    wait(60).await;
+    assert!(last(&sink).episode != first && !last(&sink).is_closed());
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_default_channel_moves_no_pinned_or_excluded_alert() {
+    let chat = |channel| {
+        MockSink::with(Profile::new(channel).with_credentials([&Secret::literal("a")]).with_portable_receipts())
+    };
+    for (route, channel) in [("cluster=orders", "old"), ("instance!=a", "")] {
+        let (world, new) = (World::new(), chat("slack:#new"));
+        let router = run(world.router().with_integration(integration("ops", &chat("slack:#old")))).await;
+        router.publish(world.level("a", 0.9)).await;
+        wait(1).await;
+        let edited = Integration::new("ops", new.clone(), routed(route)).with_addresses(|_| channel.to_owned());
+        router.handle.replace(edited).await.expect("valid");
+        wait(1).await;
+        router.publish(world.level("a", 0.1)).await;
+        wait(1).await;
+        assert!(last(&new).is_closed() && requests(&new).iter().all(|request| *request == (false, true)), "{route}");
+    }
 }

@@ -252,3 +252,49 @@ async fn resolution_omits_a_stalled_stream_with_its_own_route() {
     assert!(alerts(&ops)[0].summary.contains("also"));
     assert!(last(&ops).is_closed() && !last(&ops).title().contains("also"), "{:?}", last(&ops));
 }
+
+fn pager(sink: &MockSink, selector: &str, minutes: u64) -> Integration {
+    let scope = issues_and_notifications().with_route(Route::new(Selector::new(matchers(selector))));
+    let delay = RouteSettings::new().with_escalate_after(Duration::from_mins(minutes));
+    Integration::new(format!("after-{minutes}"), sink.clone(), scope.with_route_defaults(delay))
+}
+
+#[tokio::test(start_paused = true)]
+async fn mute_of_a_separately_routed_stream_covers_no_other() {
+    let (world, [all, own]) = (World::new(), ["all", "own"].map(MockSink::new));
+    let router = start(&world, [pager(&all, "cluster=orders", 5), pager(&own, "stream=b", 0)]).await;
+    let outages = ["a", "b"].map(|stream| ("shop", stream, 1..99));
+    play(&world, &router, 0..13, &outages).await;
+    router.handle.mute_episode(alerts(&own)[0].episode, None, "anna").await.expect("open");
+    play(&world, &router, 13..18, &outages).await;
+    assert_eq!(streams(&all), ["a"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn edit_that_separates_the_streams_notifies_at_once() {
+    for (selector, expected) in [("stream!=a", &["a", "b"][..]), ("stream!=z", &["a"])] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = start(&world, [pager(&ops, "cluster=orders", 0)]).await;
+        play(&world, &router, 0..13, &["a", "b", "c"].map(|stream| ("shop", stream, 1..99))).await;
+        router.handle.replace(pager(&ops, selector, 0)).await.expect("valid");
+        wait(5).await;
+        assert_eq!(streams(&ops), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn partial_recovery_keeps_the_escalation_time_and_pages_for_no_recovered_stream() {
+    let (world, [chat, all, own]) = (World::new(), ["chat", "all", "own"].map(MockSink::new));
+    let outages = [("shop", "a", 1..13), ("shop", "b", 8..99)];
+    let router = start(&world, [integration("chat", &chat), pager(&all, "cluster=orders", 9)]).await;
+    play(&world, &router, 0..22, &outages).await;
+    assert_eq!(streams(&all), ["b"]);
+    let snapshot = router.handle.snapshot().await.expect("running");
+    let (alert, open) = &snapshot.continued[0];
+    assert_eq!((alert.episode, *open), (alerts(&chat)[0].episode, snapshot.issues[0].episode));
+
+    let world = World::new();
+    let router = start(&world, [pager(&own, "stream=a", 4)]).await;
+    play(&world, &router, 0..22, &outages).await;
+    assert_eq!(alerts(&own), []);
+}

@@ -41,6 +41,9 @@ pub(crate) struct IssueHistory {
     pub(crate) worst: Option<Worst>,
     /// Why the attempts and the story are missing.
     pub(crate) history_error: Option<String>,
+    /// The open stream of a stopped service that continues the alert of this one.
+    #[serde(skip)]
+    pub(crate) continued_as: Option<EpisodeId>,
     #[serde(skip)]
     pub(crate) groups: Vec<GroupAttempts>,
 }
@@ -153,6 +156,7 @@ impl IssueHistory {
             attempts: Vec::new(),
             story: Vec::new(),
             reopened_as: None,
+            continued_as: None,
             values: Vec::new(),
             worst: None,
             history_error: None,
@@ -179,15 +183,24 @@ impl IssueHistory {
         });
         let mut attempts: Vec<_> = attempts.collect();
         attempts.sort_by_key(|attempt| attempt.at);
-        let worst = stored.recaps.get(&episode).and_then(|recap| recap.worst.clone()).map(|worst| Worst::new(*worst));
+        let worst =
+            stored.recaps.get(&episode).and_then(|recap| recap.worst.clone()).map(|worst| Worst::new(*worst, &event));
+        let continued = current.snapshot.continued.iter().find(|(alert, _)| alert.episode == episode);
+        let continued_as = continued.map(|(_, open)| *open);
         let issue = Issue::new(event, current, &current.recipients(), &stored, guide);
         let groups = GroupAttempts::read(records, &issue).await?;
-        Ok(Some(Self { attempts, story, reopened_as, worst, groups, ..Self::new(issue) }))
+        Ok(Some(Self { attempts, story, reopened_as, continued_as, worst, groups, ..Self::new(issue) }))
     }
 }
 
 impl Worst {
-    fn new(worst: tidegate_router::Worst) -> Self {
+    fn new(mut worst: tidegate_router::Worst, issue: &IssueEvent) -> Self {
+        // The texts of the close leave out the streams that are still stalled.
+        let saved = tidegate_event::internal::saved(&issue.key);
+        if let Some(problem) = saved.problem.as_ref().filter(|_| saved.incident.is_some()) {
+            worst.summary.clone_from(&problem.summary);
+            worst.cause.clone_from(&problem.cause);
+        }
         Self {
             at: worst.at,
             severity: worst.severity,

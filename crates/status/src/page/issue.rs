@@ -29,6 +29,7 @@ struct IssuePage {
     /// Whether a rule or check has opened the issue.
     has_rule: bool,
     reopened_as: Option<EpisodeId>,
+    continued_as: Option<EpisodeId>,
     history: Vec<history::Line>,
     history_error: Option<String>,
     groups: Vec<history::Group>,
@@ -72,6 +73,7 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
         history_error: found.history_error,
         groups: found.groups.into_iter().map(history::Group::new).collect(),
         reopened_as: found.reopened_as,
+        continued_as: found.continued_as,
         worst: found.worst,
         issue: found.issue,
     }))

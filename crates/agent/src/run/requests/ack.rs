@@ -23,8 +23,8 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let Some(handle) = &tools.handle else {
         return Err(format!("{PROGRAM} is not running; start it, then run this command again"));
     };
-    let open = open_issues(handle).await?;
-    let mut found = selection::find(&open, &request.issue)?;
+    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
+    let mut found = selection::find_alerts(&snapshot, &request.issue)?;
     if request.undo {
         selection::prefer(&mut found, |issue| issue.acknowledgement().is_some());
     }

@@ -49,7 +49,10 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
             for name in names {
                 handle.redeliver(name).await.map_err(|error| chain(&error))?;
             }
-            Ok(format!("Dead letters retried now: {count}. `{PROGRAM} dead list` shows those rejected again.\n"))
+            Ok(format!(
+                "Dead letters retried now: {count}. `{PROGRAM} dead list` shows those rejected again, and those that were \
+                 skipped because they are outside of the integration's clusters and routes.\n"
+            ))
         }
         Request::Drop(selection) => {
             let letters = select(tools, &selection).await?;

@@ -56,11 +56,12 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
 
 async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Result<String, String> {
     let handle = tools.handle.as_ref().ok_or(NO_MATCH)?;
-    let open = ack::open_issues(handle).await?;
-    let mut found = selection::find(&open, words)?;
+    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
+    let open = &snapshot.issues;
+    let mut found = selection::find_alerts(&snapshot, words)?;
     // The name of an alert is a kind, so the mute covers later alerts too.
     if found.iter().any(|issue| !is_group(&issue.key) && **issue.key.kind() == *words) {
-        return add(tools, mute, Some(&open)).await;
+        return add(tools, mute, Some(open)).await;
     }
     mute.matcher.kind = None;
     mute.matcher.episodes = found.iter().map(|issue| issue.episode).collect();
@@ -70,10 +71,10 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
     }
     let issues = selection::to_change(handle, found, words, all).await?;
     mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
-    mute.matcher.add_listed_streams(&Vec::from_iter(&open), &Vec::from_iter(&tools.integrations));
+    mute.matcher.add_listed_streams(&Vec::from_iter(open), &Vec::from_iter(&tools.integrations));
     let issues: Vec<_> = open.iter().filter(|issue| mute.matcher.episodes.contains(&issue.episode)).collect();
     let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
-    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(&open)).await?))
+    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(open)).await?))
 }
 
 /// Adds a mute. `open`: the open issues, if the caller has them already.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use tidegate::event::IssueEvent;
-use tidegate::router::{Handle, IssueFilter, is_group};
+use tidegate::router::{Handle, IssueFilter, Snapshot, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
@@ -27,6 +27,18 @@ pub(super) fn find<'a>(open: &'a [IssueEvent], words: &str) -> Result<Vec<&'a Is
     };
     let is_named = |issue: &&IssueEvent| if is_group(&issue.key) { names_group(issue) } else { filter.matches(issue) };
     Ok(open.iter().filter(is_named).collect())
+}
+
+/// Like [`find`]. The alert of a stopped service can also be named by its first stream after that has recovered.
+pub(super) fn find_alerts<'a>(snapshot: &'a Snapshot, words: &str) -> Result<Vec<&'a IssueEvent>, String> {
+    let found = find(&snapshot.issues, words)?;
+    if !found.is_empty() {
+        return Ok(found);
+    }
+    let filter = filter(words)?;
+    let named = snapshot.continued.iter().filter(|(alert, _)| filter.matches(alert));
+    let episodes: BTreeSet<_> = named.map(|(_, episode)| episode).collect();
+    Ok(snapshot.issues.iter().filter(|issue| episodes.contains(&issue.episode)).collect())
 }
 
 /// Replaces each group by its firing members.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::Event;
+use tidegate_event::{Event, IssueEvent};
 use tidegate_store::Change;
 
 use super::AlertLane;
@@ -41,7 +41,6 @@ impl AlertLane {
                 match handover.inheritance(&event) {
                     Inheritance::Keep => {}
                     Inheritance::Resend => self.resend(&event, now),
-                    Inheritance::Move => self.outbox.start_move(&event, now),
                     Inheritance::Drop => self.outbox.abandon(&event, now),
                 }
             }
@@ -54,6 +53,9 @@ impl AlertLane {
     /// Adds the notifications and closes that wait in the lane of a former destination. The pipeline adds the open issues.
     #[doc(hidden)]
     pub fn take_waiting(&mut self, former: &Self, now: DateTime<Utc>) {
+        if former.saved.as_ref().is_some_and(|saved| saved.destination == *self.destination()) {
+            self.outbox.avoid_ids(former.outbox.last_episodes().filter_map(Progress::pager_id));
+        }
         let is_moved = |event: &Event| matches!(event, Event::Issue(issue) if issue.is_moved());
         for event in former.outbox.final_events().filter(|event| self.subscription.may_read(event) && !is_moved(event))
         {
@@ -65,6 +67,12 @@ impl AlertLane {
     #[doc(hidden)]
     pub fn may_receive(&self, event: &Event) -> bool {
         self.outbox.delivered(event).is_some_and(|delivered| !delivered.is_inherited) || self.subscription.covers(event)
+    }
+
+    /// Returns a stream of a stopped service with the key and episode of its alert, if that began with another stream.
+    #[doc(hidden)]
+    pub fn continued_alert(&self, stream: &IssueEvent) -> Option<IssueEvent> {
+        self.outbox.first_stream(stream).map(|(key, episode)| IssueEvent { key, episode, ..stream.clone() })
     }
 
     /// Sends an open alert that the destination may have again, like a replay.

@@ -70,6 +70,21 @@ impl Outbox {
         }
     }
 
+    /// Records the IDs of former recipients' alerts, if the service would merge a new alert into those.
+    pub(crate) fn avoid_ids(&mut self, ids: impl IntoIterator<Item = String>) {
+        if self.profile.has_shared_ids() {
+            self.taken_ids.extend(ids);
+        }
+    }
+
+    /// Gives an unsent episode its own ID if former recipients have the usual one.
+    pub(crate) fn separate_id(&mut self, issue: &IssueEvent) {
+        let is_taken = |it: Progress<'_>| self.taken_ids.contains(&it.delivered().alert_key(&issue.key).pager_id());
+        if !self.taken_ids.is_empty() && self.progress(issue).is_some_and(is_taken) {
+            self.use_own_id(issue);
+        }
+    }
+
     /// Gives an unsent episode its own ID in a pager. The usual one belongs to an open alert, so it would page nobody.
     pub(crate) fn use_own_id(&mut self, issue: &IssueEvent) {
         let applies = self.profile.keeps() == Keeps::Alerts && self.progress(issue).is_some_and(Progress::is_unseen);
@@ -121,5 +136,12 @@ impl Outbox {
             }
         }
         self.save_all();
+    }
+}
+
+impl Progress<'_> {
+    /// Returns the ID of the alert that a pager may have.
+    pub(crate) fn pager_id(self) -> Option<String> {
+        Some(self.delivered().alert_key(self.key().filter(|_| !self.is_unseen())?).pager_id())
     }
 }

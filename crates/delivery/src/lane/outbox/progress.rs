@@ -66,6 +66,12 @@ impl Outbox {
         episodes.find(continues).map(|episode| episode.id)
     }
 
+    /// Returns the first stream and episode of the alert that another stream continues.
+    pub(in crate::lane) fn first_stream(&self, stream: &IssueEvent) -> Option<(IssueKey, EpisodeId)> {
+        let first = self.progress(stream)?.delivered().continues.as_ref()?;
+        Some((first.key.clone()?, first.episode))
+    }
+
     /// Returns the alert that the destination has or is receiving; with `only`, just one that was sent with that episode.
     pub(in crate::lane) fn open_alert(&self, progress: Progress<'_>, only: Option<EpisodeId>) -> Option<OpenAlert> {
         let delivered = progress.delivered();

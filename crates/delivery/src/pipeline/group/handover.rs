@@ -59,10 +59,14 @@ impl Group {
         }
         // If `group_by` mixes recipients, a member returns to the same alert. That is no news.
         for (member, mut listing) in departed.into_iter().filter(|(member, _)| self.members.contains(member)) {
+            listing.moved_from = listing.moved_from.or(listing.address);
             listing.address = self.members.address(&member);
             effects.changes.push(listing.save());
             self.listings.restore(member.clone(), listing);
             self.members.find_firing(&member).into_iter().for_each(|issue| self.listings.mark_severity(issue));
+        }
+        if self.ends.has_moved() && self.lists_open_member() {
+            self.ends.set_moved(false);
         }
         // The closed members may be outside the scope of a new key.
         if self.members.firing_count() > 0 && self.progress(outbox).is_some_and(|it| it.delivered().is_inherited) {
@@ -77,7 +81,9 @@ impl Group {
         let Some(address) = self.members.address(&first.key) else { return false };
         self.listings.iter().all(|(member, listing)| {
             let needs_alert = self.members.find_firing(member).is_some() && !self.members.is_deselected(member);
-            !needs_alert && listing.address.is_some_and(|saved| saved.hash != address.hash)
+            let former = listing.moved_from.or(listing.address.filter(|_| !needs_alert));
+            let can_follow = !needs_alert || listing.address.is_some_and(|own| own.hash == address.hash);
+            can_follow && former.is_some_and(|former| former.hash != address.hash)
         })
     }
 

@@ -6,10 +6,10 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 use super::Recipient;
-use crate::handover::{Address, Claim, RecipientId};
+use crate::handover::{Address, RecipientId};
 use crate::pipeline::{Effects, HoldReason, Selection, closes};
 
-/// The way of an issue to one integration.
+/// The route, the address and the hold of an issue in one integration.
 pub(in crate::pipeline) struct Path {
     pub(super) selection: Selection,
     /// If false, the integration only has an alert from before.
@@ -21,22 +21,11 @@ pub(in crate::pipeline) struct Path {
     pub(super) hold: Option<HoldReason>,
     /// The note about its mute, if the sink shows such notes.
     pub(super) mute: Option<Name>,
-    /// Whether former recipients in the same account have an open alert with its ID.
-    pub(super) needs_own_id: bool,
 }
 
 impl Path {
     fn new(selection: Selection, is_grouped: bool) -> Self {
-        Self {
-            selection,
-            is_selected: true,
-            identity: None,
-            is_grouped,
-            address: None,
-            hold: None,
-            mute: None,
-            needs_own_id: false,
-        }
+        Self { selection, is_selected: true, identity: None, is_grouped, address: None, hold: None, mute: None }
     }
 
     pub(in crate::pipeline) fn escalate_after(&self) -> Duration {
@@ -49,7 +38,7 @@ impl Recipient<'_> {
         RecipientId::new(self.integration, path.address)
     }
 
-    /// Returns the way of an issue; `None` if the integration does not receive it.
+    /// Returns the path of an issue; `None` if the integration does not receive it.
     ///
     /// With the same recipients, an issue keeps its single alert or its group, because another one would notify them again.
     pub(super) fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>, effects: &mut Effects) -> Option<Path> {
@@ -77,12 +66,12 @@ impl Recipient<'_> {
         Some(Path { identity, address, ..Path::new(selection, is_grouped) })
     }
 
-    /// Returns the way of an issue that `rule` excludes, if the destination may have an alert for it.
+    /// Returns the path of an issue that `rule` excludes, if the destination may have an alert for it.
     fn deselect(&mut self, issue: &IssueEvent, rule: &'static str, now: DateTime<Utc>) -> Option<Path> {
         let (groups, outbox) = (&mut self.state.groups, &mut self.lane.outbox);
         let is_listed = groups.lists(&issue.key);
         let is_inherited = if is_listed {
-            groups.is_inherited(&issue.key, outbox)
+            groups.progress(&issue.key, outbox).is_some_and(|group| group.delivered().is_inherited)
         } else {
             groups.remove(&issue.key);
             if outbox.digest().contains(&issue.episode) {
@@ -91,26 +80,30 @@ impl Recipient<'_> {
             outbox.progress(issue)?.delivered().is_inherited
         };
         let shown = self.state.delivery(issue, self.lane).accepted.filter(|_| !is_inherited);
-        let hold = (self.integration.claim(issue, shown) == Claim::Resolution).then_some(HoldReason::Deselected(rule));
+        let hold = (!self.integration.updates_deselected(issue, shown)).then_some(HoldReason::Deselected(rule));
         let defaults = self.integration.subscription().route(self.integration.policy(), issue);
         Some(Path { is_selected: false, hold, ..Path::new(defaults, is_listed) })
     }
 
-    /// Returns the former recipients of an issue, if their alert blocks its ID in the whole account.
-    fn former_owner(&self, issue: &IssueEvent, path: Option<&Path>) -> Option<RecipientId> {
-        path.filter(|path| !path.is_selected && !path.is_grouped && self.integration.profile().has_shared_ids())?;
-        Some(RecipientId::new(self.integration, self.lane.outbox.progress(issue)?.delivered().address))
+    /// Returns the former recipients of an issue with the ID of their alert, if that ID applies to the whole account.
+    fn former_alert(&self, issue: &IssueEvent, path: Option<&Path>) -> Option<(RecipientId, String)> {
+        let path = path.filter(|path| !path.is_selected && self.integration.profile().has_shared_ids())?;
+        let (groups, outbox) = (&self.state.groups, &self.lane.outbox);
+        let progress = if path.is_grouped { groups.progress(&issue.key, outbox) } else { outbox.progress(issue) }?;
+        let address = progress.delivered().address.or_else(|| groups.listed_address(&issue.key));
+        Some((RecipientId::new(self.integration, address), progress.pager_id()?))
     }
 }
 
-/// Marks the paths whose alert the service would merge into that of former recipients.
-pub(in crate::pipeline) fn separate_ids(recipients: &[Recipient<'_>], paths: &mut [Option<Path>], issue: &IssueEvent) {
-    let former = recipients.iter().zip(&*paths).filter_map(|(one, path)| one.former_owner(issue, path.as_ref()));
-    for former in former.collect::<Vec<_>>() {
-        for (recipient, path) in recipients.iter().zip(&mut *paths) {
-            let Some(path) = path else { continue };
-            let id = recipient.id(path);
-            path.needs_own_id |= id.shares_destination(&former) && !id.is_same(&former);
+/// Prevents the service from merging the alert for new recipients into that of the former ones.
+pub(in crate::pipeline) fn separate_ids(recipients: &mut [Recipient<'_>], paths: &[Option<Path>], issue: &IssueEvent) {
+    let alerts = recipients.iter().zip(paths).filter_map(|(one, path)| one.former_alert(issue, path.as_ref()));
+    for (former, alert) in alerts.collect::<Vec<_>>() {
+        for (recipient, path) in recipients.iter_mut().zip(paths) {
+            let id = path.as_ref().filter(|path| path.is_selected).map(|path| recipient.id(path));
+            if id.is_some_and(|id| id.shares_destination(&former) && !id.is_same(&former)) {
+                recipient.lane.outbox.avoid_ids([alert.clone()]);
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ use tidegate_sink::OpenAlert;
 
 use super::Integrations;
 use crate::engine::issues::{Episodes, Scope};
+use crate::engine::services::is_stream;
 use crate::{RouterError, RouterErrorKind};
 
 impl Integrations {
@@ -64,6 +65,16 @@ impl Integrations {
             return Err(RouterError::new(RouterErrorKind::NotFound, context));
         }
         Ok(members)
+    }
+
+    /// Returns the alerts that another stream continues, each with the episode of that stream.
+    pub(in crate::engine) fn continued_alerts(&self, ledger: &Ledger) -> Vec<(IssueEvent, EpisodeId)> {
+        let mut continued = Vec::new();
+        for stream in ledger.open().filter(|issue| is_stream(issue)) {
+            let alerts = self.all.values().filter_map(|state| state.alerts.continued_alert(stream));
+            continued.extend(alerts.map(|alert| (alert, stream.episode)));
+        }
+        continued
     }
 
     fn is_open_group(&self, episode: EpisodeId) -> bool {
