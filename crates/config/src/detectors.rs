@@ -177,7 +177,7 @@ fn threshold<L: Limit>(
     let open = rule(standard_open.with_limit(above), open_for, open_samples);
     let close = rule(standard_close.with_limit(below), close_for, close_samples);
     let interval = source_interval(section);
-    // A limit of the file applies as it is, without the additions to a default.
+    // Setting a threshold to its default removes its exception, so an omitted one must not be set.
     let mut builder = builder.with_close(close);
     if configured_above.is_some() {
         builder = builder.with_open(open);

@@ -21,6 +21,8 @@ mod tests;
 /// Three rounds of gossip at the usual two a minute, with some margin.
 const STALE_AFTER: Duration = Duration::from_secs(100);
 const INTERVAL: Duration = Duration::from_secs(30);
+/// The default period for counting changes, and the longest rolling restart.
+const WITHIN: Duration = Duration::from_mins(15);
 const MAX_CLUSTERS: usize = 10_000;
 const REMEDY: &str = "Search the logs of the nodes for ELECTIONS to see why the leader was lost, and check the network \
                       between them, their disks and long pauses (gc-pause).";
@@ -35,8 +37,8 @@ const MAX_NAMED: usize = 5;
 ///
 /// - **Opens** after 3 changes within 15 minutes. **Closes** after 15 minutes without one. Changes within two polling intervals
 ///   count once: whether the rounds show each of them is chance.
-/// - **A rolling restart** does not open it: with the default limit, the first change after which a former leader has
-///   restarted does not count.
+/// - **A rolling restart** does not open it: with the default threshold or a more tolerant one, the first change after which
+///   a former leader has restarted does not count.
 /// - **Missing data**: after 100 s without gossip, the state is unknown, and the 15 minutes for closing begin again.
 #[derive(Debug)]
 pub struct UnstableLeadership {
@@ -107,11 +109,12 @@ impl Leadership {
     }
 
     /// Returns the number of recent changes that count towards the limit.
-    fn counted_changes(&self, cluster: &ClusterState, settings: &UnstableLeadershipBuilder) -> usize {
+    fn counted_changes(&self, cluster: &ClusterState, settings: &UnstableLeadershipBuilder, now: i64) -> usize {
         let may_be_rolling = settings.allows_restarts && self.earlier_change.is_none();
         let mut excused = if may_be_rolling { self.restarted(cluster) } else { BTreeSet::new() };
         let counted = self.changes.iter().filter(|(_, former)| !excused.remove(former));
-        let mut times: Vec<i64> = counted.map(|(at, _)| *at).collect();
+        let mut times: Vec<i64> =
+            counted.map(|(at, _)| *at).filter(|at| (now - at).abs() < to_ms(settings.within)).collect();
         times.dedup_by(|at, counted| *at - *counted < settings.apart());
         times.len()
     }
@@ -130,9 +133,11 @@ impl Tracked<Leadership> {
         let within = to_ms(settings.within);
         let was_unknown = self.clear_unknown();
         let state = &mut self.state;
-        let old = state.changes.extract_if(.., |(change, _)| (at - *change).abs() >= within);
+        // A shorter `within` must not shorten the time that a rolling restart may take.
+        let kept = if settings.allows_restarts { to_ms(WITHIN) } else { within };
+        let old = state.changes.extract_if(.., |(change, _)| (at - *change).abs() >= kept);
         state.earlier_change = old.last().map(|(change, _)| change).or(state.earlier_change);
-        state.earlier_change.take_if(|change| (at - *change).abs() >= 2 * within);
+        state.earlier_change.take_if(|change| (at - *change).abs() >= 2 * kept);
         // After a long gap, the change may be older than `within`.
         let recent = state.leader.replace((leader.clone(), at)).filter(|(_, seen)| (at - seen).abs() < within);
         let former = recent.map(|(former, _)| former).filter(|former| former != leader);
@@ -143,18 +148,19 @@ impl Tracked<Leadership> {
         }
         state.note_instance(leader, &round.state);
         let quiet = at - *state.quiet_since.get_or_insert(at);
-        let changes = state.changes.len();
         let is_open = self.is_open();
         if is_open && quiet >= within {
             self.close();
             return Some(Verdict::Cleared { leader: leader.clone() });
         }
-        if !is_open && self.state.counted_changes(&round.state, settings) >= limit {
+        if !is_open && self.state.counted_changes(&round.state, settings, at) >= limit {
             self.open(at);
         } else if !is_open || !(has_changed || was_unknown) {
             return None;
         }
-        let former = self.state.changes.iter().map(|(_, former)| former.clone());
+        let recent = self.state.changes.iter().filter(|(change, _)| (at - change).abs() < within);
+        let changes = recent.clone().count();
+        let former = recent.map(|(_, former)| former.clone());
         Some(Verdict::Met { changes, leaders: former.chain([leader.clone()]).collect() })
     }
 }
@@ -163,10 +169,13 @@ impl UnstableLeadershipBuilder {
     common_settings!(common, severity = "warning", stale_after = "100 s");
 
     /// Sets how many changes within which time open the issue. Default: 3 within 15 minutes, apart from a rolling restart.
+    ///
+    /// More changes or a shorter time keep that exception, unless the other value is stricter. Other settings remove it.
     pub fn with_open(mut self, changes: u32, within: Duration) -> Self {
+        let is_same = (changes, within) == (self.changes, self.within);
+        self.allows_restarts &= changes >= self.changes && within <= self.within && !is_same;
         self.changes = changes;
         self.within = within;
-        self.allows_restarts = false;
         self
     }
 
@@ -211,7 +220,7 @@ impl UnstableLeadership {
     pub fn builder() -> UnstableLeadershipBuilder {
         UnstableLeadershipBuilder {
             changes: 3,
-            within: Duration::from_mins(15),
+            within: WITHIN,
             allows_restarts: true,
             common: Common::new(Severity::Warning, REMEDY.into(), STALE_AFTER),
         }

@@ -10,6 +10,8 @@ use tidegate_sink_console::{Output, Screen};
 
 use crate::{Config, Plan, Registry};
 
+mod tolerance;
+
 /// Builds a configuration with `section`.
 fn plan(section: &str) -> Plan {
     let screen = Screen::new(Output::nowhere(), Output::nowhere()).expect("a thread");

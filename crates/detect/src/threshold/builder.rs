@@ -61,9 +61,11 @@ impl ThresholdBuilder {
     }
 
     /// Sets the rule for opening: strictly above the limit.
+    ///
+    /// Some standard detectors ignore harmless values. A higher limit keeps that exception, and any other removes it.
     pub fn with_open(mut self, open: Rule) -> Self {
+        self.refinements.exemption.take_if(|_| open.limit() <= self.open.limit());
         self.open = open;
-        self.refinements.exemption = None;
         self
     }
 
@@ -91,9 +93,12 @@ impl ThresholdBuilder {
 
     /// Sets the value from which an open issue is [`Severity::Critical`], at least the opening limit, or `None` for
     /// never. Default: `None`.
+    ///
+    /// `subscription-parked` is critical only after growth. A higher value keeps that condition, and any other removes it.
     pub fn with_critical(mut self, critical: impl Into<Option<f64>>) -> Self {
-        self.critical = critical.into();
-        self.refinements.is_critical_only_after_growth = false;
+        let critical = critical.into();
+        self.refinements.is_critical_only_after_growth &= critical > self.critical;
+        self.critical = critical;
         self
     }
 

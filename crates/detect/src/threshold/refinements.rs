@@ -12,11 +12,11 @@ const SAME_TASK: i64 = 10 * 60_000;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Refinements {
-    /// The metric with which a source marks the next value as harmless. A configured rule for opening removes it.
+    /// The metric with which a source marks the next value as harmless.
     pub(crate) exemption: Option<&'static str>,
     /// The harmless values in words.
     pub(crate) exempted: &'static str,
-    /// Whether only a value that was seen to grow is critical. A configured critical limit removes this.
+    /// Whether only a value that was seen to grow is critical.
     pub(crate) is_critical_only_after_growth: bool,
     /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.
     pub(crate) is_age: bool,
