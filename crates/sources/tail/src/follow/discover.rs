@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fs::Metadata;
 
 use foldhash::fast::RandomState;
+use tidegate_base::error::describe;
 use tidegate_source::SourceError;
 
 use super::closed::MOUNTED_AFTER;
@@ -11,6 +12,7 @@ use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp};
 use super::follower::{Follower, Now};
 use super::log_file::LogFile;
+use super::report::Unopened;
 use crate::StartFrom;
 use crate::search::{self, FoundFile, SearchError};
 
@@ -24,7 +26,12 @@ impl Follower {
         self.forget_old_problems(now.since_start);
         let result = self.settings.search_path.search();
         self.watch.update(&result.folders, result.has_links);
+        let unopened = std::mem::take(&mut self.reported.unopened);
         for SearchError { path, error } in result.errors {
+            let is_unrelated = is_first || matches!(unopened.get(&path), Some(Unopened::Unrelated));
+            let entry =
+                if is_unrelated { Unopened::Unrelated } else { Unopened::Directory { error: describe(&error) } };
+            self.reported.unopened.insert(path.clone(), entry);
             self.report_open_error(&path, error);
         }
         if let Some(path) = result.compressed.filter(|_| !self.reported.compressed) {
@@ -48,6 +55,12 @@ impl Follower {
             self.first_start = Some(now.at);
         }
         self.compare(result.files, now, is_first);
+        // These may have been deleted, or be directories, so no read would end their gap.
+        for former in unopened.keys().filter(|former| **former != path) {
+            if !self.reported.unopened.contains_key(former) {
+                self.reported.paths.remove(&former.display().to_string());
+            }
+        }
         self.forget_deleted(now.since_start);
         if now.since_start >= MOUNTED_AFTER {
             self.finished.clear();

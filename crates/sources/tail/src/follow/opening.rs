@@ -4,6 +4,7 @@ use std::fs::Metadata;
 use std::io;
 
 use chrono::{DateTime, Utc};
+use tidegate_base::error::describe;
 
 use super::content::EDGE;
 use super::cursor::FilePosition;
@@ -11,6 +12,7 @@ use super::file_id::{Inode, Stamp, digest};
 use super::follower::{Follower, Now, OPEN_LIMIT};
 use super::handle::Handle;
 use super::log_file::LogFile;
+use super::report::Unopened;
 use crate::StartFrom;
 use crate::search::FoundFile;
 
@@ -32,7 +34,7 @@ impl Follower {
             }
             return;
         }
-        let path = found.path.clone();
+        let FoundFile { group, order, path } = found.clone();
         match self.begin(found, metadata, is_first) {
             Ok(Some((position, handle))) => {
                 self.clear_problem(&path);
@@ -50,6 +52,7 @@ impl Follower {
                 if is_first && !self.is_resumed && self.settings.from == StartFrom::End {
                     self.first_start = Some(now.at);
                 }
+                self.reported.unopened.insert(path.clone(), Unopened::File { group, order, error: describe(&error) });
                 self.report_open_error(&path, error);
             }
         }

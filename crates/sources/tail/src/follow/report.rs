@@ -1,8 +1,8 @@
 //! Reports problems with files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use tidegate_event::{Sample, Signal};
 use tidegate_source::{SourceError, SourceErrorKind};
 
 use super::follower::Follower;
+use crate::search::FileOrder;
 
 /// The most reported problems kept.
 const LIMIT: usize = 256;
@@ -33,6 +34,23 @@ pub(super) struct Reported {
     pub(super) search: bool,
     /// The most folders that had a log at the same time.
     pub(super) folders: usize,
+    /// The files and directories that the last search could not open.
+    pub(super) unopened: BTreeMap<PathBuf, Unopened>,
+}
+
+/// A file or directory that a search could not open.
+#[derive(Debug)]
+pub(super) enum Unopened {
+    File {
+        group: String,
+        order: FileOrder,
+        error: String,
+    },
+    Directory {
+        error: String,
+    },
+    /// A directory that has been unreadable since the start, such as `lost+found`. It probably has no log.
+    Unrelated,
 }
 
 impl Follower {

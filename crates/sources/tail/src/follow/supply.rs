@@ -9,6 +9,7 @@ use tidegate_event::{LogLevel, Resource, Signal};
 
 use super::follower::Follower;
 use super::log_file::LogFile;
+use super::report::Unopened;
 
 impl Follower {
     pub(crate) fn supplies(&mut self, at: DateTime<Utc>) -> Vec<Signal> {
@@ -42,6 +43,9 @@ impl Follower {
             return Shortage::Missing.because(&reason, fix);
         }
         let fix = "check `path` of the source, and the agent's permissions";
+        if let Some(reason) = self.unopened_log() {
+            return Shortage::Missing.because(&reason, fix);
+        }
         if logs < self.reported.folders && self.is_reading() {
             return Shortage::Missing
                 .because(&format!("only {logs} of {} folders still have a log", self.reported.folders), fix);
@@ -51,6 +55,26 @@ impl Follower {
         }
         let reason = self.reported.last_problem.as_deref().unwrap_or("the log cannot be read");
         Shortage::Missing.because(reason, fix)
+    }
+
+    /// Returns the error of a file or directory that cannot be opened, unless a newer file has replaced it.
+    fn unopened_log(&self) -> Option<String> {
+        let present = || self.latest_files().filter(|file| file.gone_since.is_none()).map(|file| &file.position);
+        self.reported.unopened.iter().rev().find_map(|(path, unopened)| {
+            let path = path.to_string_lossy();
+            let error = match unopened {
+                Unopened::File { group, order, error } => {
+                    // A rotated file such as `app.log.1` has its own group.
+                    let is_old = present().any(|latest| {
+                        if latest.group() == group { latest.order > *order } else { path.starts_with(&latest.path) }
+                    });
+                    (!is_old).then_some(error)?
+                }
+                Unopened::Directory { error } => error,
+                Unopened::Unrelated => return None,
+            };
+            Some(format!("{path} cannot be opened: {error}"))
+        })
     }
 
     fn latest_files(&self) -> impl Iterator<Item = &LogFile> {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Shortage, Supply};
 use tidegate_event::{Event, Signal};
 
 use super::follower::Opener;
@@ -48,6 +49,15 @@ impl Fixture {
             }
         }
         messages
+    }
+
+    /// Returns whether the source reports its log as missing after the next search.
+    fn is_log_missing(&mut self) -> bool {
+        self.run(11);
+        self.follower.supplies(DateTime::UNIX_EPOCH).iter().any(|signal| {
+            let Signal::Event(Event::Metric(sample)) = signal else { return false };
+            Supply::read(sample).is_some_and(|(_, supply)| supply.shortage() == Some(Shortage::Missing))
+        })
     }
 
     /// Makes the first file unreadable. Returns the readable handle.
@@ -220,5 +230,27 @@ fn too_many_files_begin_at_their_end_only_if_configured() {
         }
         fixture.run(1);
         assert_eq!(fixture.follower.first_start.is_some(), from == StartFrom::End);
+    }
+}
+
+#[test]
+fn log_is_missing_while_its_newest_file_cannot_be_opened() {
+    let files = [("log20260726.json", true), ("node2/log20260724.json", true), ("log20260724.json", false)];
+    for (name, is_newest) in files {
+        for is_deleted in [false, true] {
+            let mut fixture = Fixture::new();
+            append(&fixture.path("log20260725.json"), "");
+            assert!(!fixture.is_log_missing());
+            fixture.follower.opener = |_| Err(io::ErrorKind::PermissionDenied.into());
+            append(&fixture.path(name), "");
+            assert_eq!(fixture.is_log_missing(), is_newest, "{name}");
+            if is_deleted {
+                fs::remove_file(fixture.path(name)).expect("removed");
+            } else {
+                fixture.follower.opener = |path| fs::File::open(path);
+            }
+            assert!(!fixture.is_log_missing(), "{name}");
+            assert!(fixture.follower.reported.paths.is_empty(), "the gap of {name} must end");
+        }
     }
 }
