@@ -6,7 +6,6 @@ pub(crate) mod configuration;
 pub(crate) mod control;
 mod file_watch;
 pub(crate) mod flags;
-pub(crate) mod gaps;
 mod heartbeat;
 pub(crate) mod integrations;
 mod private_file;

@@ -2,6 +2,7 @@
 
 mod assessment;
 mod kinds;
+mod missing;
 mod part;
 mod progress;
 mod result;
@@ -11,6 +12,7 @@ mod signals;
 mod tests;
 mod tracker;
 
+pub use self::missing::{DataChange, MissingData};
 pub(crate) use self::result::scope_of;
 pub use self::result::{Coverage, CoverageLine, CoverageState};
 pub use self::tracker::CoverageTracker;

@@ -8,7 +8,7 @@ pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};
-pub use crate::coverage::CoverageTracker;
+pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::essentials::Essentials;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::notes::concerns;

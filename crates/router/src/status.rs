@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::MissingData;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
 use crate::{Calls, Coverage, Health, Holds, Inhibitions, Mute, MuteWindow, ResponseTimes, Silence};
@@ -23,6 +24,9 @@ pub struct Snapshot {
     /// Whether each polled cluster gets a coverage, which takes a moment after a start.
     #[doc(hidden)]
     pub tracks_coverage: bool,
+    /// The inputs that the sources currently lack, sorted by source.
+    #[doc(hidden)]
+    pub missing_data: Vec<MissingData>,
     /// The sources, in the order in which they were added. The [source of alerts](crate::RouterBuilder::with_alert_source) is last.
     pub sources: Vec<SourceStatus>,
     /// The integrations, by name.

@@ -20,7 +20,6 @@ use crate::program::PROGRAM;
 use crate::report::counter::{self, Counter};
 use crate::report::{status_line, summary};
 use crate::run::configuration::Configuration;
-use crate::run::gaps::Gaps;
 use crate::run::session::{End, Session};
 use crate::run::stop::Stop;
 use fault::{Component, Fault};
@@ -206,7 +205,6 @@ fn session(router: RouterBuilder, counter: &Counter) -> Result<Session, Failure>
     let router = router.build().map_err(|error| Failure::failed(&error))?;
     Ok(Session {
         router,
-        gaps: Gaps::default(),
         server: None,
         listener: None,
         tls: None,
@@ -349,8 +347,6 @@ fn result(end: &End, counter: &Counter, is_recording: bool) -> Result<String, Fa
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use tidegate::event::{Event, IssueState};
     use tidegate::router::Leftover;
     use tidegate::sink::{Delivery, DeliveryId, Sink};
@@ -361,7 +357,7 @@ mod tests {
     fn end(reason: &'static str, undelivered: usize) -> End {
         let mut leftover = Leftover::default();
         leftover.integrations.extend((undelivered > 0).then(|| ("ops".into(), undelivered, 0)));
-        End { reason, snapshot: None, gaps: BTreeMap::new(), leftover, outcome: "lost" }
+        End { reason, snapshot: None, leftover, outcome: "lost" }
     }
 
     async fn counter(events: impl IntoIterator<Item = Event>) -> Counter {

@@ -23,7 +23,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
 use crate::report::summary;
-use crate::run::gaps::GapWatch;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::integrations::{Created, Integrations};
 use crate::run::reload::{self, Listener, Reloader};
@@ -322,17 +321,11 @@ pub(crate) async fn build(
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
-    let gap_watch = GapWatch::default();
-    let gaps = gap_watch.gaps().clone();
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
-    let mut router = plan
-        .into_router()
-        .with_complete_configuration()
-        .with_detector(gap_watch)
-        .with_detector(tests.detector())
-        .with_steady_issues(is_steady);
+    let mut router =
+        plan.into_router().with_complete_configuration().with_detector(tests.detector()).with_steady_issues(is_steady);
     if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);
     }
@@ -375,7 +368,7 @@ pub(crate) async fn build(
         Stores::Memory(..) => None,
     };
     let tls = tls.unwrap_or_default();
-    Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new(), unusable })
+    Ok(Session { router, server, listener, tls, heartbeat, tools, deleted: Vec::new(), unusable })
 }
 
 /// Returns the access to the status page, and its address.

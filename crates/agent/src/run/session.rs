@@ -1,13 +1,11 @@
 //! A running router, from the start to the final summary.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate::event::Resource;
 use tidegate::router::{Handle, Integration, Leftover, Router, RouterError, Snapshot};
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{Bound, Tls};
@@ -17,7 +15,6 @@ use tokio::time::timeout;
 
 use crate::failure::{Failure, chain};
 use crate::report::status::problem;
-use crate::run::gaps::Gaps;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::reload::Listener;
 use crate::run::requests::Tools;
@@ -40,7 +37,6 @@ pub(crate) const RELOAD: &str = "a reload";
 /// A router that is ready to run, with its HTTP server.
 pub(crate) struct Session {
     pub(crate) router: Router,
-    pub(crate) gaps: Gaps,
     /// The HTTP server.
     pub(crate) server: Option<Bound>,
     /// The listener of the server, for the next session.
@@ -117,14 +113,13 @@ impl Session {
             }
             before_stop(&handle).await;
             let snapshot = handle.snapshot().await.ok();
-            let gaps = self.gaps.now();
             handle.stop();
             let ended = (&mut running).await;
             server.stop().await;
-            (snapshot, gaps, ended)
+            (snapshot, ended)
         };
         let mut stopping = pin!(stopping);
-        let (snapshot, gaps, ended) = loop {
+        let (snapshot, ended) = loop {
             tokio::select! {
                             ended = &mut stopping => break ended,
                             // Without a state folder, the next router gets the signal, because this one no longer delivers.
@@ -137,7 +132,7 @@ impl Session {
                         }
         };
         match (reason, ended) {
-            (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, gaps, leftover, outcome }),
+            (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, leftover, outcome }),
             (None, _) => Err(Failure::Failed("standard output was closed; stopped".to_owned())),
             (Some(RELOAD), ended) => Err(Failure::Router(ended_early(ended))),
             (Some(_), ended) => Err(Failure::Failed(ended_early(ended))),
@@ -209,7 +204,6 @@ pub(crate) async fn print_last(screen: &Screen, text: String) {
 pub(crate) struct End {
     pub(crate) reason: &'static str,
     pub(crate) snapshot: Option<Snapshot>,
-    pub(crate) gaps: BTreeMap<Resource, String>,
     pub(crate) leftover: Leftover,
     /// The fate of undelivered events, such as `lost`.
     pub(crate) outcome: &'static str,
@@ -231,11 +225,12 @@ impl End {
         if issues.len() > MOST_LISTED {
             let _ = writeln!(text, "  and {} more", issues.len() - MOST_LISTED);
         }
-        if !self.gaps.is_empty() {
+        let missing = self.snapshot.as_ref().map(|snapshot| snapshot.missing_data.as_slice()).unwrap_or_default();
+        if !missing.is_empty() {
             text.push_str("Not measured:\n");
         }
-        for (resource, cause) in &self.gaps {
-            let _ = writeln!(text, "  {}: {}", escape(&resource.to_string()), escape(cause));
+        for row in missing {
+            let _ = writeln!(text, "  {}: {}", escape(&row.resource.to_string()), escape(&row.reason));
         }
         text.push_str(&self.undelivered());
         text

@@ -2,16 +2,23 @@
 //!
 //! Ordinary samples, gaps and gossip show most of it, also for custom sources. For the rest, sources send a [`Supply`].
 
-use tidegate_event::internal::{Kind, Machine, Need, SUPPLY, Shortage, Supply};
-use tidegate_event::{Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind};
+use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Kind, LOGS_PART, LOGS_READABLE, METRICS_PART, Machine, Need, SUPPLY, Shortage, Supply};
+use tidegate_event::{
+    ClusterViews, Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind,
+};
 
 use super::assessment::{POLL_ALL, UNREACHABLE};
+use super::missing::{DataChange, Input, is_volume};
 use super::part::{Entry, LASTING, Role};
 use super::result::scope_of;
 use super::scope::{Outage, SILENCE};
 use super::tracker::CoverageTracker;
 use crate::ClusterRound;
-use crate::kinds::metrics::{METRICS_MISSING_REASON, TARGET_FAILING, VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY};
+use crate::kinds::metrics::{
+    METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VOLUME_NOT_RESPONDING,
+    VOLUME_READ_ONLY,
+};
 use crate::log::is_from_database;
 
 const VOLUMES: Need = Need::Machine(Machine::Volumes);
@@ -19,10 +26,26 @@ const VOLUMES: Need = Need::Machine(Machine::Volumes);
 impl CoverageTracker {
     /// Processes signals of a source. The next tick updates the coverage.
     pub fn observe(&mut self, source: &Name, signals: &[Signal]) {
+        self.observe_at(source, signals, self.last_tick.unwrap_or_default());
+    }
+
+    /// Processes signals that have arrived at `now`. Returns the changes in the table of missing data.
+    pub fn observe_at(&mut self, source: &Name, signals: &[Signal], now: DateTime<Utc>) -> Vec<DataChange> {
         self.source = source.clone();
+        self.inputs = self.missing.remove(source).unwrap_or_default();
+        self.inputs.now = now;
+        let mut last = None;
         for signal in signals {
             self.signal(signal);
+            if !self.inputs.is_empty() {
+                self.end_gaps(signal, &mut last);
+            }
         }
+        let changes = self.inputs.finish();
+        if !self.inputs.is_empty() {
+            self.missing.insert(source.clone(), std::mem::take(&mut self.inputs));
+        }
+        changes
     }
 
     /// Records the machine whose container logs have a line of a polled node.
@@ -32,7 +55,34 @@ impl CoverageTracker {
         }
     }
 
+    /// Ends the gaps of a resource that has sent data. Hundreds of signals in a row equal `last`, and need no search.
+    fn end_gaps<'a>(&mut self, signal: &'a Signal, last: &mut Option<(Input, &'a Resource)>) {
+        let (input, resource) = match signal {
+            Signal::Event(Event::Metric(sample)) if is_measurement(sample) => (Input::Samples, &sample.resource),
+            Signal::Event(Event::Log(record)) => (Input::LogFile, &record.resource),
+            _ => {
+                *last = None;
+                return;
+            }
+        };
+        let is_same = |other: &Resource| other.has_same_node(resource) && other.part == resource.part;
+        if last.replace((input, resource)).is_some_and(|last| last.0 == input && is_same(last.1)) {
+            return;
+        }
+        if input == Input::LogFile {
+            self.inputs.restore_part(input, resource, LOGS_PART);
+            // Without a configured node, each line has its own.
+            self.inputs.restore_part(input, &Resource { node: None, ..resource.clone() }, LOGS_PART);
+        } else {
+            self.inputs.restore(input, resource);
+            self.inputs.restore(input, &resource.without_part());
+        }
+    }
+
     fn signal(&mut self, signal: &Signal) {
+        if let Signal::Views(views) = signal {
+            self.responses(views);
+        }
         if let Some(round) = self.rounds.observe(signal) {
             return self.gossip(&round);
         }
@@ -48,11 +98,11 @@ impl CoverageTracker {
     fn sample(&mut self, sample: &Sample) {
         let resource = &sample.resource;
         match &*sample.name {
-            "system.cpu.physical.count" => self.set(resource, Need::Machine(Machine::Cores), Supply::Available),
-            "system.load.1m" => self.set(resource, Need::Machine(Machine::Load), Supply::Available),
-            "system.memory.used" => self.set(resource, Need::Machine(Machine::Memory), Supply::Available),
+            "system.cpu.physical.count" => self.measured(resource, Machine::Cores),
+            "system.load.1m" => self.measured(resource, Machine::Load),
+            "system.memory.used" => self.measured(resource, Machine::Memory),
             "system.filesystem.used" => {
-                self.set(&resource.without_part(), VOLUMES, Supply::Available);
+                self.measured(&resource.without_part(), Machine::Volumes);
                 self.set(resource, VOLUMES, Supply::Available);
             }
             "system.filesystem.listed" | "system.filesystem.count" => self.listed(resource),
@@ -64,12 +114,58 @@ impl CoverageTracker {
                 let supply = Shortage::NotApplicable.because("the nodes do not use TLS", "");
                 self.set(&scope_of(resource), Need::Tls, supply);
             }
-            TARGET_FAILING => self.set(resource, Need::Target, Supply::Available),
+            TARGET_FAILING => {
+                self.set(resource, Need::Target, Supply::Available);
+                if sample.value() == 0.0 {
+                    self.inputs.restore(Input::Endpoint, resource);
+                }
+            }
+            TARGET_FAILING_REASON => {
+                self.inputs.fail(Input::Endpoint, resource, &format!("cannot read the target: {}", reason(sample)));
+            }
+            METRICS_MISSING if sample.value() == 0.0 => match resource.part {
+                Some(_) => self.inputs.restore(Input::Endpoint, resource),
+                None => self.inputs.restore_part(Input::Samples, resource, METRICS_PART),
+            },
             METRICS_MISSING_REASON if resource.part.is_some() => {
+                self.inputs.fail(Input::Endpoint, resource, reason(sample));
                 self.failing_agent(&resource.without_part(), reason(sample));
             }
-            SUPPLY => Supply::read(sample).into_iter().for_each(|(need, supply)| self.set(resource, need, supply)),
+            METRICS_MISSING_REASON => {
+                let why = format!("cannot read /metrics: {}", reason(sample));
+                self.gap(&resource.clone().with_part(METRICS_PART), &why);
+            }
+            LOGS_READABLE => self.inputs.restore(Input::LogFile, resource),
+            SUPPLY => Supply::read(sample).into_iter().for_each(|(need, supply)| self.report(resource, need, supply)),
             _ => {}
+        }
+    }
+
+    fn measured(&mut self, node: &Resource, figure: Machine) {
+        self.inputs.restore_part(Input::Samples, node, part_of(figure));
+        self.set(node, Need::Machine(figure), Supply::Available);
+    }
+
+    /// Processes a supply that a source has sent.
+    fn report(&mut self, resource: &Resource, need: Need, supply: Supply) {
+        match need {
+            Need::Request(request) => self.update_input(Input::Request(request.path()), resource, &supply),
+            Need::Checkpoint => self.update_input(Input::Checkpoint, resource, &supply),
+            Need::Log(_) if supply.shortage() != Some(Shortage::Off) => {
+                let log = resource.clone().with_part(LOGS_PART);
+                self.inputs.restore(Input::LogFile, &log);
+                self.update_input(Input::Log, &log, &supply);
+            }
+            Need::Machine(figure) => self.inputs.set_omitted(&resource.clone().with_part(part_of(figure))),
+            _ => {}
+        }
+        self.set(resource, need, supply);
+    }
+
+    fn update_input(&mut self, input: Input, resource: &Resource, supply: &Supply) {
+        match supply.lack().filter(|lack| lack.shortage == Shortage::Missing) {
+            Some(lack) => self.inputs.fail(input, resource, &lack.reason),
+            None => self.inputs.restore(input, resource),
         }
     }
 
@@ -78,6 +174,7 @@ impl CoverageTracker {
         if reason.starts_with(VOLUME_READ_ONLY) {
             return;
         }
+        self.inputs.fail(Input::Samples, volume, reason);
         let is_mounted = reason.starts_with(VOLUME_NOT_RESPONDING);
         let fix = if is_mounted { "check the disk or the file server" } else { "mount the volume" };
         self.set(volume, VOLUMES, Shortage::Interrupted.because(reason, fix));
@@ -85,6 +182,7 @@ impl CoverageTracker {
 
     /// Processes an entry or the end of a list of volumes.
     fn listed(&mut self, resource: &Resource) {
+        self.inputs.repeat(Input::Samples, resource);
         let now = self.now();
         let Some(part) = self.scope(resource).and_then(|scope| scope.parts.get_mut(resource)) else { return };
         part.listed_at = Some(now);
@@ -116,6 +214,24 @@ impl CoverageTracker {
         if !is_known && record.resource.node.is_some() && is_from_database(record) {
             for need in logs() {
                 self.set_entry(&record.resource, Entry { need, supply: Supply::Available, reported_at: LASTING });
+            }
+        }
+    }
+
+    /// Records which nodes have responded in a gossip round.
+    fn responses(&mut self, views: &ClusterViews) {
+        let is_polled = |node: &Resource| views.nodes.iter().any(|polled| node.node.as_ref() == Some(&polled.node));
+        // A node is down before it is removed. The address of a load balancer is in no round, but still has metrics.
+        let down = self.inputs.resources(Input::Gossip).filter(|node| views.resource.covers(node));
+        let removed: Vec<Resource> = down.filter(|node| !is_polled(node)).cloned().collect();
+        for node in &removed {
+            self.inputs.remove(node);
+        }
+        for polled in &views.nodes {
+            let node = views.resource.clone().with_node(polled.node.clone());
+            match &polled.view {
+                Ok(_) => self.inputs.restore(Input::Gossip, &node),
+                Err(error) => self.inputs.fail(Input::Gossip, &node, &format!("cannot read /gossip: {error}")),
             }
         }
     }
@@ -161,20 +277,49 @@ impl CoverageTracker {
     }
 
     fn gap(&mut self, resource: &Resource, why: &str) {
-        let figure = match resource.part.as_deref().unwrap_or_default() {
-            "cpu" => Machine::Cores,
-            "load" => Machine::Load,
-            "memory" => Machine::Memory,
-            "filesystems" => Machine::Volumes,
-            volume if volume.starts_with('/') => {
-                let fix = "check the volume and the agent's permissions, or list only the others in `volumes`";
-                return self.set(resource, VOLUMES, Shortage::Missing.because(why, fix));
-            }
-            _ => return,
-        };
-        let supply = Shortage::Missing.because(why, "check that the agent can read /proc and /sys");
-        self.set(&resource.without_part(), Need::Machine(figure), supply);
+        if resource.part.as_deref() == Some(LOGS_PART) {
+            self.inputs.fail(Input::LogFile, resource, why);
+        } else if !self.inputs.contains(Input::Endpoint, resource) {
+            self.inputs.fail(Input::Samples, resource, why);
+        }
+        if is_volume(resource) {
+            let fix = "check the volume and the agent's permissions, or list only the others in `volumes`";
+            self.set(resource, VOLUMES, Shortage::Missing.because(why, fix));
+        } else if let Some(figure) = figure_of(resource) {
+            let supply = Shortage::Missing.because(why, "check that the agent can read /proc and /sys");
+            self.set(&resource.without_part(), Need::Machine(figure), supply);
+        }
     }
+}
+
+/// Returns the part that names a figure in a gap.
+fn part_of(figure: Machine) -> &'static str {
+    match figure {
+        Machine::Cores => "cpu",
+        Machine::Load => "load",
+        Machine::Memory => "memory",
+        Machine::Volumes => "filesystems",
+    }
+}
+
+/// Returns the figure that the resource of a gap names.
+pub(super) fn figure_of(gap: &Resource) -> Option<Machine> {
+    let figures = [Machine::Cores, Machine::Load, Machine::Memory, Machine::Volumes];
+    figures.into_iter().find(|figure| gap.part.as_deref() == Some(part_of(*figure)))
+}
+
+/// Returns whether a sample shows that its resource was measured. Sources also send the others after a failure.
+fn is_measurement(sample: &Sample) -> bool {
+    !matches!(
+        &*sample.name,
+        "system.filesystem.missing"
+            | "system.filesystem.missing_reason"
+            | "system.filesystem.listed"
+            | "up"
+            | TARGET_FAILING
+            | TARGET_FAILING_REASON
+            | SUPPLY
+    )
 }
 
 fn role(node: &NodeState) -> Role {

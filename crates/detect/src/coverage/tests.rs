@@ -12,6 +12,8 @@ use crate::not_measured::NotMeasured;
 use crate::test_util::leader;
 use crate::{Detector, Ledger, Threshold};
 
+mod missing;
+
 const MEMORY: Need = Need::Machine(Machine::Memory);
 const LOG: Need = Need::Log(LogLevel::Error);
 

@@ -11,16 +11,18 @@ use tidegate_event::{Name, Resource, Sample};
 
 use super::assessment::assess;
 use super::kinds::Kinds;
+use super::missing::{MissingData, MissingInputs};
 use super::part::Entry;
 use super::progress;
 use super::result::{Coverage, CoverageLine, CoverageState, scope_of};
 use super::scope::Scope;
+use super::signals::figure_of;
 use crate::not_measured::loss_sample;
 use crate::variation::Variation;
 use crate::{BlindSpot, ClusterRounds, Detector};
 
 /// The most clusters and machines, and the most nodes and volumes in each. The detectors have the same limit.
-const MAX_RESOURCES: usize = 100_000;
+pub(super) const MAX_RESOURCES: usize = 100_000;
 /// The time between two searches for silent resources, and the most that a tick counts, in milliseconds.
 const STEP: i64 = 5_000;
 
@@ -41,12 +43,16 @@ pub struct CoverageTracker {
     last_lines: Arc<[CoverageLine]>,
     /// The source of the signals that are being processed.
     pub(super) source: Name,
+    /// The table of missing data, by source. It does not depend on the detectors.
+    pub(super) missing: BTreeMap<Name, MissingInputs>,
+    /// The rows of `source`, while its signals are being processed.
+    pub(super) inputs: MissingInputs,
     pub(super) rounds: ClusterRounds,
     /// The resource of the last log line.
     pub(super) last_log: Resource,
     /// The milliseconds since the start, without steps of the clock and pauses of the program.
     elapsed: i64,
-    last_tick: Option<DateTime<Utc>>,
+    pub(super) last_tick: Option<DateTime<Utc>>,
     next_expiry: i64,
 }
 
@@ -84,6 +90,22 @@ impl CoverageTracker {
             *lines = self.blind_rules.iter().chain(lines.iter()).cloned().collect();
         }
         all.into_iter().map(|(resource, lines)| Coverage { resource, lines }).collect()
+    }
+
+    /// Returns the table of missing data, sorted by source.
+    pub fn missing_data(&self) -> Vec<MissingData> {
+        // A node agent can measure a figure that the database omits.
+        let is_replaced = |row: &MissingData| {
+            let supply = |figure| self.supply(&row.resource.without_part(), Need::Machine(figure));
+            figure_of(&row.resource).and_then(supply) == Some(&Supply::Available)
+        };
+        let rows = self.missing.iter().flat_map(|(source, inputs)| inputs.list(source));
+        rows.filter(|row| row.is_failing || !is_replaced(row)).collect()
+    }
+
+    /// Removes the missing data of a source that was removed or replaced.
+    pub fn remove_source(&mut self, source: &Name) {
+        self.missing.remove(source);
     }
 
     /// Sets the blind spots of all detectors, each with its kind and its text.
@@ -159,6 +181,7 @@ impl CoverageTracker {
 
     /// Removes a resource and everything that belongs to it.
     pub fn remove(&mut self, removed: &Resource) {
+        self.missing.values_mut().chain([&mut self.inputs]).for_each(|inputs| inputs.remove(removed));
         let scopes =
             self.scopes.iter_mut().filter(|(name, _)| removed.cluster.is_none() || name.cluster == removed.cluster);
         scopes.for_each(|(_, one)| one.scope.remove(|resource| removed.covers(resource)));

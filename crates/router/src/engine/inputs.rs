@@ -49,10 +49,7 @@ impl Engine {
 
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
-        if let Some(source) = source {
-            self.sources.note_failures(source, &intake.signals, self.clocks.machine.now());
-        }
-        self.issues.coverage_tracker().observe(&self.sources.name(source), &intake.signals);
+        self.issues.update_coverage(&self.sources.name(source), &intake.signals, self.clocks.machine.now());
         self.take_signals(intake.signals, lines);
         let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
         if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {

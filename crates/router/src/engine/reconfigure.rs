@@ -88,6 +88,7 @@ impl Engine {
             self.storage.add(self.additions.remove(Added::Source(name)));
             self.storage.request_save();
         }
+        self.issues.coverage_tracker().remove_source(name);
         let former = self.sources.take(number);
         self.swap_source(former.as_ref(), successor);
         Ok(())

@@ -206,13 +206,15 @@ impl Engine {
         let mut issues: Vec<IssueEvent> =
             self.issues.ledger().open().cloned().chain(self.integrations.groups()).collect();
         issues.sort_by(|a, b| a.key.cmp(&b.key));
+        let missing_data = self.issues.missing_data();
         Snapshot {
             tracks_coverage: self.issues.tracks_coverage(),
             issues,
             continued: self.integrations.continued_alerts(self.issues.ledger()),
             retired: self.issues.retired(),
             coverage: self.issues.coverage(),
-            sources: self.sources.status(),
+            sources: self.sources.status(&missing_data),
+            missing_data,
             integrations: self.integrations.status(),
             mutes: self.mutes.list(self.clocks.machine.now()),
             windows: self.mutes.windows().to_vec(),

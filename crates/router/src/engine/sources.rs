@@ -1,6 +1,5 @@
 //! The state of the sources, and the issue for a source that is unavailable.
 
-mod failures;
 mod position;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,14 +10,14 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::SavedEvents;
+use tidegate_detect::internal::MissingData;
 use tidegate_detect::{Condition, IssueDetails, Ledger};
-use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity, Signal};
+use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity};
 use tidegate_source::{Source, SourceError};
 use tidegate_store::{Change, Mark, StoreError};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 
-use self::failures::Failures;
 use self::position::Position;
 use super::effects::Effects;
 use super::error_text::source_error_text;
@@ -58,7 +57,6 @@ pub(crate) struct SourceState {
     is_polled: bool,
     /// Since when it is unavailable, and why.
     unavailable: Option<(DateTime<Utc>, String)>,
-    failures: Failures,
     /// When it was opened; `None` after a failure.
     opened_at: Option<DateTime<Utc>>,
     /// When it last submitted data.
@@ -88,7 +86,6 @@ impl SourceState {
             resources,
             is_polled,
             unavailable: None,
-            failures: Failures::default(),
             opened_at: None,
             last_data_at: None,
             has_issue: false,
@@ -215,13 +212,6 @@ impl Sources {
 
     pub(super) async fn shut_down(&mut self) {
         self.tasks.shutdown().await;
-    }
-
-    /// Records the failures that a source reports in its signals.
-    pub(super) fn note_failures(&mut self, source: usize, signals: &[Signal], now: DateTime<Utc>) {
-        if let Some(source) = self.all.get_mut(&source) {
-            source.failures.observe(signals, now);
-        }
     }
 
     /// Records that a source has submitted `lines`. `is_tracked`: the intake has a cursor, or the source waits for it.
@@ -354,11 +344,12 @@ impl Sources {
         self.all.values().map(|source| source.name.clone()).chain([self.name(None)]).collect()
     }
 
-    pub(super) fn status(&self) -> Vec<SourceStatus> {
+    /// Returns the status of each source. `missing` is sorted by source.
+    pub(super) fn status(&self, missing: &[MissingData]) -> Vec<SourceStatus> {
         let status = |source: &SourceState| SourceStatus {
             name: source.name.clone(),
             away: source.unavailable.clone(),
-            failing: source.failures.oldest().filter(|_| !source.has_ended && !*source.resting.borrow()),
+            failing: oldest_failure(missing, &source.name).filter(|_| !source.has_ended && !*source.resting.borrow()),
             last_data_at: source.last_data_at,
             resting: *source.resting.borrow(),
             ended: source.has_ended,
@@ -386,4 +377,15 @@ impl Sources {
             *at += step;
         }
     }
+}
+
+/// Returns the start and the text of a source's oldest failure, with the number of its failures.
+fn oldest_failure(missing: &[MissingData], source: &Name) -> Option<(DateTime<Utc>, String)> {
+    let rows = missing.iter().skip(missing.partition_point(|row| row.source < *source));
+    let failures = rows.take_while(|row| row.source == *source).filter(|row| row.is_failing);
+    let count = failures.clone().count();
+    let MissingData { resource, since, reason, .. } = failures.min_by_key(|row| row.since)?;
+    let node = resource.node.as_ref().map(|node| format!("{node}: ")).unwrap_or_default();
+    let others = if count > 1 { format!(" (1 of {count} failures)") } else { String::new() };
+    Some((*since, format!("{node}{reason}{others}")))
 }

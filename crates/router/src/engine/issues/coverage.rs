@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::Coverage;
-use tidegate_detect::internal::CoverageTracker;
-use tidegate_event::Name;
+use tidegate_detect::internal::{CoverageTracker, DataChange, MissingData};
+use tidegate_event::{Name, Signal};
 
 use super::Issues;
 
@@ -20,6 +20,20 @@ impl Issues {
 
     pub(in crate::engine) fn coverage_tracker(&mut self) -> &mut CoverageTracker {
         &mut self.coverage
+    }
+
+    pub(in crate::engine) fn missing_data(&self) -> Vec<MissingData> {
+        self.coverage.missing_data()
+    }
+
+    /// Passes an intake to the coverage, and logs the changes in the missing data.
+    pub(in crate::engine) fn update_coverage(&mut self, source: &Name, signals: &[Signal], now: DateTime<Utc>) {
+        for change in self.coverage.observe_at(source, signals, now) {
+            match change {
+                DataChange::Missing(resource, cause) => tracing::warn!(%resource, cause, "measurements are missing"),
+                DataChange::Restored(resource) => tracing::warn!(%resource, "measurements are available again"),
+            }
+        }
     }
 
     pub(super) fn check_blind_spots(&mut self, now: DateTime<Utc>) {
