@@ -31,6 +31,7 @@ mod paging;
 mod preview;
 mod proxy;
 mod recipes;
+mod recipients;
 mod record;
 mod reload;
 mod renewal;

@@ -13,7 +13,7 @@ const CLUSTERS: usize = 3;
 /// The most rows, and the most lines below them, unless all are requested.
 pub(super) const LINES: usize = 20;
 /// A longer cell moves the rest of its row, instead of widening the column.
-const WIDEST: usize = 44;
+const WIDEST: usize = 60;
 
 /// The table with equal clusters in one row.
 #[derive(Debug, Default)]

@@ -38,6 +38,8 @@ async fn play(scenario: Scenario) -> String {
         let last = monitor.events.iter().rfind(|event| event.episode == first.episode && event.is_closed());
         let closing = last.map_or("never", |last| &last.cause);
         let (kind, severity) = (first.key.kind(), first.severity);
+        let predicted = tidegate_event::internal::Kind::named(kind).map(|kind| kind.severities(None));
+        assert!(predicted.is_some_and(|all| all.contains(&severity)), "the catalogue lacks {severity} for {kind}");
         // Writing to a String cannot fail.
         let _ = writeln!(text, "  {kind}, {severity}: {}\n    {}\n    closed: {closing}", first.summary, first.cause);
     }

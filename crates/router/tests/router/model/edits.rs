@@ -106,6 +106,7 @@ async fn compare(agent: &mut Agent, edit: Edit, way: Way) -> Result<usize, Strin
         let service = fresh.service.lock();
         (service.shown(), service.pages.clone())
     };
+    fresh.check_table().await?;
     fresh.stop().await;
 
     let service = agent.service.lock();

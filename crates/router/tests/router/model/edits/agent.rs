@@ -7,11 +7,12 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{Condition, Detector, Finding};
-use tidegate_event::{Acknowledgement, IssueEvent, Resource, Sample, Severity, Signal};
+use tidegate_event::{Acknowledgement, IssueEvent, Sample, Severity, Signal};
+use tidegate_router::routing::Cluster;
 use tidegate_router::{HoldReason, Mute, MuteMatcher, Overrides, Recipients, RouterBuilder, Selector, Stage};
 use tokio::time::sleep;
 
-use super::file::{Edit, File, NODES, cluster_of};
+use super::file::{Edit, File, NODES, cluster_of, resource};
 use super::service::{Alert, Service};
 use crate::alerts::matchers;
 use crate::model::driver::{RoundClock, SAVES};
@@ -66,10 +67,6 @@ fn builder(world: &World, clock: &RoundClock, file: &File, service: &Service) ->
     let builder = builder.with_steady_issues(false).with_complete_configuration().with_shard("main");
     let builder = file.labels().fold(builder, |builder, (cluster, labels)| builder.with_labels(cluster, labels));
     file.integrations(service).into_iter().fold(builder, RouterBuilder::with_integration)
-}
-
-fn resource(node: &str) -> Resource {
-    Resource::new().with_cluster(cluster_of(node)).with_node(node)
 }
 
 impl Agent {
@@ -196,6 +193,25 @@ impl Agent {
             }
         }
         routed
+    }
+
+    /// Checks that the table has predicted the recipients of a fresh router, unless someone has responded to the issue.
+    pub(super) async fn check_table(&self) -> Result<(), String> {
+        let (table, open) = (self.file.table(), self.open().await);
+        let shown = self.service.lock().shown();
+        for (node, issue) in
+            open.iter().filter(|(node, issue)| !self.muted.contains(*node) && issue.acknowledgement().is_none())
+        {
+            let targets = table.targets(&Cluster::Named(cluster_of(node).into()), "level", issue.severity);
+            let predicted: Option<BTreeSet<_>> =
+                targets.map(|all| all.iter().map(|one| (one.integration.to_string(), &one.address)).collect());
+            let alerts = shown.keys().filter(|alert| alert.node == *node);
+            let real = Some(alerts.map(|alert| (format!("team-{}", alert.team), &alert.channel)).collect());
+            if predicted != real {
+                return Err(format!("the table predicts {predicted:?} for {node}, but it went to {real:?}"));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that each unsent issue has a true reason, and each wait an end.

@@ -2,6 +2,7 @@
 
 use tidegate_base::Random;
 use tidegate_event::{IssueEvent, Labels, Resource, Severity};
+use tidegate_router::routing::{Catalog, Place, PossibleKind, Routing, Table};
 use tidegate_router::{Integration, Policy, Route, RouteSettings, Selector};
 
 use super::service::{Service, TeamSink};
@@ -124,6 +125,23 @@ impl File {
         CLUSTERS.into_iter().zip(self.owners).map(labels)
     }
 
+    /// Returns the table that `tidegate check` would print.
+    pub(super) fn table(&self) -> Table {
+        let tolerant = Selector::new(matchers(&format!("cluster={}", self.tolerant)));
+        let kind = PossibleKind {
+            name: "level".into(),
+            severities: [Severity::Warning, Severity::Critical].into(),
+            overrides: vec![(tolerant, [Severity::Warning].into())],
+            ..PossibleKind::default()
+        };
+        let place = |node| Place { resource: resource(node), kinds: vec![0], ..Place::default() };
+        let mut catalog = Catalog { kinds: vec![kind], places: NODES.map(place).into(), ..Catalog::default() };
+        for (cluster, labels) in self.labels() {
+            catalog.labels.set(cluster, labels);
+        }
+        Routing::new(&catalog, &self.integrations(&Service::default()), &[]).table()
+    }
+
     pub(super) fn integrations(&self, service: &Service) -> Vec<Integration> {
         self.teams.iter().enumerate().map(|(index, team)| team.integration(index, service)).collect()
     }
@@ -167,4 +185,8 @@ impl Channel {
 
 pub(super) fn cluster_of(node: &str) -> &str {
     node.split_once('-').expect("a number after the cluster").0
+}
+
+pub(super) fn resource(node: &str) -> Resource {
+    Resource::new().with_cluster(cluster_of(node)).with_node(node)
 }

@@ -1,0 +1,109 @@
+//! The table of recipients, its changes, and the warnings about selectors that match nothing.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::common::assert_contains;
+use crate::common::http::get;
+use crate::common::site::Site;
+
+const THREE_TEAMS: &str = include_str!("three_teams.toml");
+/// The keys whose values select or label issues and metrics.
+const SELECTING: [&str; 11] =
+    ["cluster", "cluster_ids", "labels", "match", "except", "kind", "source", "target", "equal", "metrics", "channel"];
+
+/// Returns the table and its exceptions, without the padding.
+fn table(output: &str) -> Vec<String> {
+    let lines = output.lines().skip_while(|line| !line.starts_with("Who gets")).skip(1);
+    let cells =
+        |line: &str| Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty())).join(" | ");
+    lines.take_while(|line| line.starts_with("  ")).map(cells).collect()
+}
+
+/// Returns the positions of the words in the values of the selecting keys.
+fn words(file: &str) -> Vec<Range<usize>> {
+    let values = file.lines().filter_map(|line| line.split_once(" = ")).filter(|(key, _)| SELECTING.contains(key));
+    let words = values.flat_map(|(_, value)| value.split(|letter: char| !letter.is_alphabetic()));
+    let start = |word: &str| word.as_ptr().addr() - file.as_ptr().addr();
+    words.filter(|word| !word.is_empty()).map(|word| start(word)..start(word) + word.len()).collect()
+}
+
+#[test]
+fn check_shows_who_gets_which_alert() {
+    let output = Site::new(THREE_TEAMS).succeed(&["check"]);
+    let expected = [
+        "cluster | critical | error | warning",
+        "billing | finance-pager (team finance), slack (finance) | slack (finance) | slack (finance)",
+        "orders | shop-pager, slack (shop) | slack (shop); shop-pager after 15 min | slack (shop)",
+        "staging | slack (shop) | slack (shop) | slack (shop)",
+    ];
+    assert_eq!(table(&output)[..4], expected);
+    assert_contains(&output, &["staging: alerts for gc-pause, memory-usage go to nobody"]);
+    assert!(!output.contains("warning: "), "{output}");
+}
+
+#[test]
+fn no_misspelling_passes_unnoticed() {
+    let site = Site::new(THREE_TEAMS);
+    let right = table(&site.succeed(&["check"]));
+    let mut results: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for word in words(THREE_TEAMS) {
+        let (before, after) = THREE_TEAMS.split_at(word.start + 1);
+        let file = format!("{before}q{after}");
+        site.write("tidegate.toml", &file);
+        let checked = site.run(&["check"]);
+        let result = match checked.code {
+            Some(0) if checked.stdout.contains("warning: ") => "warning",
+            Some(0) if table(&checked.stdout) != right => "other table",
+            Some(0) => "unnoticed",
+            _ => "refused",
+        };
+        results.entry(result).or_default().extend(file.lines().nth(before.lines().count() - 1).map(str::to_owned));
+    }
+    println!("{:?}", Vec::from_iter(results.iter().map(|(result, lines)| (result, lines.len()))));
+    let harmless = [""];
+    assert_eq!(results["unnoticed"], harmless);
+}
+
+#[test]
+fn equal_clusters_share_a_row() {
+    let source = |number| {
+        format!(
+            "[[source]]\ntype = 'kurrentdb'\nname = 'c{number}'\ncluster = 'c{number}'\nnodes = ['http://n{number}:2113']\n"
+        )
+    };
+    let sources = (1_000..2_000).map(source).collect::<Vec<_>>().concat();
+    let output = Site::new(&format!("{sources}[[integration]]\nname = 'out'\nsink = 'console'\n")).succeed(&["check"]);
+    assert_eq!(table(&output)[1..], ["c1000, c1001, c1002 and 998 more | out | out | out"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_and_reload_show_what_an_edit_changes() {
+    let file = |env| {
+        format!(
+            "[status]\nlisten = '127.0.0.1:0'\n[[source]]\ntype = 'host'\ncluster = 'orders'\nlabels = {{ env = '{env}' }}\n\
+             [[integration]]\nname = 'chat'\nsink = 'console'\n\
+             [[integration]]\nname = 'pager'\nsink = 'console'\nmin_severity = 'critical'\n\
+             [[integration.route]]\nmatch = 'env=prod'\n"
+        )
+    };
+    let site = Site::new(&file("prod"));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let has_both = async || get(&agent.address(), "/integrations").await.body.contains("chat, pager");
+    let route =
+        || site.succeed(&["route", "origin=tidegate", "alertname=disk-usage", "cluster=orders", "severity=critical"]);
+    assert!(has_both().await && !site.succeed(&["check"]).contains("Compared with"));
+    assert_contains(&route(), &["It goes to chat, pager."]);
+
+    site.write("tidegate.toml", file("production"));
+    for command in ["check", "reload"] {
+        assert_contains(
+            &site.succeed(&[command]),
+            &["orders: critical alerts no longer reach pager", "did you mean \"production\"?"],
+        );
+    }
+    assert!(!has_both().await);
+    assert_contains(&route(), &["It goes to chat."]);
+    agent.stop().await;
+}
