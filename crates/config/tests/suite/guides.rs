@@ -9,7 +9,7 @@ use tidegate_harness::manual::pages;
 use crate::pager::registry;
 
 /// Valid secrets for the keys in the documentation, which refer to variables and files that do not exist here.
-const SECRETS: [(&str, &str); 11] = [
+const SECRETS: [(&str, &str); 12] = [
     ("access_key_id", "AKIA0123456789ABCDEF"),
     ("secret_access_key", "0123456789/0123456789+0123456789"),
     ("session_token", "0123456789"),
@@ -19,9 +19,13 @@ const SECRETS: [(&str, &str); 11] = [
     ("routing_key", "0123456789abcdef0123456789abcdef"),
     ("secret", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
     ("password", "changeit"),
+    ("postgres", "postgres://tidegate:changeit@localhost/orders"),
     ("pin", "1234"),
     ("service_account_key", r#"{\"client_email\":\"\",\"private_key\":\"\",\"token_uri\":\"\"}"#),
 ];
+
+/// The source for a block that starts with a consumer.
+const SOURCE: &str = "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"http://localhost:2113\"]\n";
 
 /// Returns the TOML blocks of a page. Blocks that belong into a `Cargo.toml` are left out.
 fn blocks(page: &str) -> impl Iterator<Item = &str> {
@@ -56,6 +60,9 @@ fn examples_in_the_documentation_are_valid() {
         let page = fs::read_to_string(&path).expect("UTF-8");
         for block in blocks(&page) {
             let mut text = with_secrets(block);
+            if text.starts_with("[[source.consumer]]") {
+                text.insert_str(0, SOURCE);
+            }
             if !text.contains("[[integration]]") {
                 text.push_str("\n[[integration]]\nname = \"example\"\nsink = \"console\"\n");
             }
