@@ -52,3 +52,4 @@ pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Fi
 pub fn check_round(views: &ClusterViews, state: &ClusterState) -> ConsensusCheck {
     ConsensusCheck::with_state(views, state)
 }
+pub use crate::lagging::{LagIncident, LagNote};

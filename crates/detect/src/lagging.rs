@@ -1,10 +1,11 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::with_incident;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
 
 use self::progress::{Problem, Progress, Verdict};
-pub use self::reading::{Lag, LagReading};
+pub use self::reading::{Lag, LagIncident, LagNote, LagReading};
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
 use crate::figure::{capitalized, duration};
@@ -22,7 +23,8 @@ const MAX_CONSUMERS: usize = 50_000;
 /// The `consumer-lagging` detector: finds stale read models from each [`LagReading`].
 ///
 /// - **Opens** an error when an event has waited for `max_lag` without a new checkpoint, or when the checkpoint stays invalid.
-///   Opens a warning when the lag is above `max_lag`, and the consumer advances without catching up.
+///   It is also an error if the projection of its stream has not run for `max_lag` while applications write.
+///   Opens a warning if the consumer advances without catching up, has no checkpoint yet, or seems to ignore the events.
 /// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
 /// - **Missing data**: after a minute without a known lag, the state is unknown.
 #[derive(Debug)]
@@ -82,7 +84,13 @@ impl ConsumerLaggingBuilder {
         };
         let age = to_ms(reading.lag.age().unwrap_or_default());
         let is_similar = |(last, last_age): (Problem, i64)| last == problem && (age - last_age).abs() <= last_age / 10;
-        if !was_unknown && consumer.state.reported.is_some_and(is_similar) {
+        // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other consumers.
+        let is_stop = matches!(problem, Problem::Stopped | Problem::Unreadable | Problem::Unsaved | Problem::Unlinked);
+        let is_new = !is_open || former == Some(Problem::Ignoring);
+        reading.incident.take_if(|_| !is_stop || !(is_new || consumer.state.incident.is_some()));
+        let incident = reading.incident.as_ref().map(|incident| incident.id.clone());
+        let has_same_incident = std::mem::replace(&mut consumer.state.incident, incident) == consumer.state.incident;
+        if !was_unknown && has_same_incident && consumer.state.reported.is_some_and(is_similar) {
             return None;
         }
         consumer.open(consumer.opened_at().unwrap_or(at));
@@ -104,14 +112,18 @@ impl ConsumerLagging {
         let Some(reading) = LagReading::from_sample(sample) else {
             return self.consumers.observe_list(&list::CONSUMERS, sample, findings);
         };
-        let condition = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
+        let change = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
             if matches!(reading.lag, Lag::Scanning { .. } | Lag::Outage | Lag::Unreadable) {
                 consumer.state.assess(&reading, times.at);
                 return None;
             }
-            consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))?
+            let condition = consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))??;
+            Some((condition, consumer.state.incident.clone()))
         });
-        findings.extend(condition.map(|condition| self.consumers.finding(&sample.resource, condition, sample.at)));
+        let Some((condition, incident)) = change else { return };
+        let mut finding = self.consumers.finding(&sample.resource, condition, sample.at);
+        finding.key = incident.into_iter().fold(finding.key, with_incident);
+        findings.push(finding);
     }
 }
 
@@ -140,10 +152,11 @@ impl Detector for ConsumerLagging {
         let pending = |(resource, progress): (&Resource, &Progress)| {
             let (problem, reading) = progress.pending.as_ref()?;
             // It is too early to state why the consumer is behind.
-            let assumed = if *problem == Problem::Ahead { *problem } else { Problem::FallingBehind };
+            let is_early = matches!(problem, Problem::Stopped | Problem::FallingBehind);
+            let assumed = if is_early { Problem::FallingBehind } else { *problem };
             let details = self.settings.details(resource, assumed, reading);
             let behind = || format!("{} is {}", capitalized(&resource.to_string()), reading.lag);
-            let summary = if *problem == Problem::Ahead { details.summary } else { behind() };
+            let summary = if is_early { behind() } else { details.summary };
             Some(PendingIssue::new(resource.clone(), details.severity, summary))
         };
         self.consumers.without_issue(cluster).filter_map(pending).collect()

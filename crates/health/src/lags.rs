@@ -38,12 +38,13 @@ pub(crate) fn list(
 ) -> Vec<ConsumerLag> {
     let mut open = issues_by_part(issues);
     let convert = |(at, reading): (DateTime<Utc>, LagReading)| {
-        let lag = Some(&reading.lag).filter(|_| now - at <= CURRENT_FOR);
+        let current = Some(&reading).filter(|_| now - at <= CURRENT_FOR);
+        let lag = current.map(|reading| &reading.lag);
         let done_in = if let Some(Lag::Behind { done_in, .. }) = lag { *done_in } else { None };
         ConsumerLag {
             issues: open.remove(&*reading.part()).unwrap_or_default(),
-            text: lag.map_or_else(|| "no current data".to_owned(), Lag::to_string),
-            lag_seconds: lag.and_then(Lag::age).map(|age| age.as_secs()),
+            text: current.map_or_else(|| "no current data".to_owned(), LagReading::to_string),
+            lag_seconds: current.and_then(LagReading::age).map(|age| age.as_secs()),
             max_lag_seconds: reading.max_lag.as_secs(),
             done_in_seconds: done_in.map(|time| time.as_secs()),
             name: reading.name,

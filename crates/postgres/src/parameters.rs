@@ -9,6 +9,10 @@ use crate::url::{FORM, invalid};
 const WITH_AT_SIGN: [&str; 9] =
     ["user", "password", "dbname", "application_name", "options", "passfile", "sslrootcert", "sslcert", "sslkey"];
 
+/// The usual keys of a .NET connection string, in lower case and without spaces.
+const DOTNET_KEYS: [&str; 12] =
+    ["host", "server", "port", "database", "db", "user", "username", "userid", "uid", "password", "pwd", "psw"];
+
 /// A connection string in parts. All but `parameters` are still percent-encoded.
 #[derive(Default)]
 pub(crate) struct Parts<'a> {
@@ -20,6 +24,11 @@ pub(crate) struct Parts<'a> {
 
 pub(crate) fn split(text: &str) -> Result<Parts<'_>, StoreError> {
     let text = text.trim_start_matches('\u{feff}').trim();
+    // Its password would become a part of the host name, which errors show.
+    let mut keys = text.split(';').skip(1).filter_map(|pair| pair.split_once('='));
+    if keys.any(|(key, _)| DOTNET_KEYS.contains(&&*key.replace(char::is_whitespace, "").to_ascii_lowercase())) {
+        return Err(invalid(&format!("is a .NET connection string, which is not supported; {FORM}")));
+    }
     match text.split_once("://").filter(|(scheme, _)| !scheme.contains('=')) {
         Some((scheme, rest)) if matches!(scheme.to_ascii_lowercase().as_str(), "postgres" | "postgresql") => {
             split_url(rest)
@@ -76,4 +85,20 @@ fn split_value(text: &str) -> Result<(String, &str), StoreError> {
 
 pub(crate) fn decode(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::split;
+
+    #[test]
+    fn dotnet_string_is_refused_without_its_password() {
+        for text in
+            ["host=db;password=hunter22", "Server=db; User ID=a; Pwd=hunter22;", "postgres://db/a;Password=hunter22"]
+        {
+            let error = split(text).err().expect(text).to_string();
+            assert!(error.contains(".NET") && !error.contains("hunter22"), "{error}");
+        }
+        assert!(split("host=db password=a;b=c").is_ok());
+    }
 }

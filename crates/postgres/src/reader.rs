@@ -13,6 +13,8 @@ use tokio_postgres::config::TargetSessionAttrs;
 use crate::connection::{Servers, Session};
 use crate::error::{Failure, column};
 
+/// The classes of SQL errors that are due to the state of the server, and not to the query.
+const SERVER_FAULTS: [&str; 7] = ["08", "40", "53", "55", "57", "58", "XX"];
 const CONNECTIONS: usize = 4;
 /// The server ends a slow query before the client gives up.
 const BEGIN: &str = "BEGIN READ ONLY; SET LOCAL statement_timeout = 2000";
@@ -39,6 +41,16 @@ impl ValueReader {
     /// # Errors
     /// If the query fails, takes more than 2 s, or does not return exactly one row.
     pub async fn read(&self, query: &str) -> Result<Option<String>, StoreError> {
+        let no_row = || StoreError::new(StoreErrorKind::Invalid, "the query returns no row");
+        self.read_rows(query).await?.pop().ok_or_else(no_row)
+    }
+
+    /// Like [`read`](Self::read), but accepts an empty result.
+    ///
+    /// # Errors
+    /// If the query fails, takes more than 2 s, or returns more than one row.
+    #[doc(hidden)]
+    pub async fn read_rows(&self, query: &str) -> Result<Vec<Option<String>>, StoreError> {
         let _permit = self.permits.acquire().await;
         let reused = self.idle().pop().filter(|session| !session.client.is_closed());
         let session = match reused {
@@ -56,13 +68,23 @@ impl ValueReader {
         };
         let rows = Failure::limit(TIMEOUT, requests).await.map_err(|failure| failure.explain(&session.server))?;
         self.idle().push(session);
-        let problem = match rows.as_deref() {
-            Ok([row]) => return column(row, 0),
-            Ok([]) => "the query returns no row".to_owned(),
-            Ok(_) => "the query returns more than one row".to_owned(),
-            Err(error) => error.as_db_error().map_or_else(|| error.to_string(), |error| error.message().to_owned()),
-        };
-        Err(StoreError::new(StoreErrorKind::Invalid, problem))
+        let rows = rows.map_err(|error| match error.as_db_error() {
+            Some(refusal) if !SERVER_FAULTS.iter().any(|class| refusal.code().code().starts_with(class)) => {
+                StoreError::new(StoreErrorKind::Invalid, refusal.message().to_owned())
+            }
+            Some(fault) => StoreError::new(StoreErrorKind::Io, fault.message().to_owned()),
+            None => StoreError::new(StoreErrorKind::Io, error.to_string()),
+        })?;
+        if rows.len() > 1 {
+            return Err(StoreError::new(StoreErrorKind::Invalid, "the query returns more than one row"));
+        }
+        rows.iter().map(|row| column(row, 0)).collect()
+    }
+
+    /// Returns whether an error is due to the credentials, the rights or the query, and not to an outage.
+    #[doc(hidden)]
+    pub fn is_rejection(error: &StoreError) -> bool {
+        matches!(error.kind(), StoreErrorKind::Invalid | StoreErrorKind::Denied)
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<Session>> {

@@ -8,6 +8,10 @@ pub struct Inspection {
     pub notes: Vec<String>,
     /// Risks in the setup of the monitored system, such as a version without support, each with its remedy.
     pub advice: Vec<String>,
+    /// Values that the source has read, such as the checkpoint of a consumer.
+    pub found: Vec<String>,
+    /// Settings that do not fit those values.
+    pub warnings: Vec<String>,
 }
 
 impl Inspection {

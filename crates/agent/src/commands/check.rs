@@ -139,6 +139,12 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Optio
     if let Some(summary) = summary {
         screen.say(format!("  cluster      {}\n", escape(&summary)));
     }
+    for found in &inspection.found {
+        screen.say(format!("  found        {}\n", escape(found)));
+    }
+    for warning in &inspection.warnings {
+        screen.say(format!("  warning      {}\n", escape(warning)));
+    }
     for note in inspection.notes.iter().filter(|_| !is_cluster) {
         screen.say(format!("  not measured {}\n", escape(note)));
     }

@@ -44,15 +44,13 @@ fn consumer(keys: ConsumerKeys) -> Result<Consumer, (&'static str, String)> {
         let forms = "`stream` and `field`, `postgres` and `query`, or `url` and `metric` with optional `labels`";
         return Err(("checkpoint", format!("`checkpoint` must have exactly one of these forms: {forms}")));
     };
-    let consumer = Consumer::new(keys.name, keys.stream, checkpoint);
-    let mut consumer = match (keys.stream_prefixes, keys.type_prefixes) {
-        (None, None) => consumer,
-        (Some(prefixes), None) => consumer.with_stream_prefixes(prefixes),
-        (None, Some(prefixes)) => consumer.with_type_prefixes(prefixes),
-        (Some(_), Some(_)) => {
-            return Err(("type_prefixes", "`stream_prefixes` and `type_prefixes` are both set; remove one".to_owned()));
-        }
-    };
+    let mut consumer = Consumer::new(keys.name, keys.stream, checkpoint);
+    if let Some(prefixes) = keys.stream_prefixes {
+        consumer = consumer.with_stream_prefixes(prefixes);
+    }
+    if let Some(prefixes) = keys.type_prefixes {
+        consumer = consumer.with_type_prefixes(prefixes);
+    }
     if let Some(events) = keys.checkpoint_every {
         consumer = consumer.with_checkpoint_every(events);
     }

@@ -3,7 +3,9 @@
 //! Ordinary samples, gaps and gossip show most of it, also for custom sources. For the rest, sources send a [`Supply`].
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Kind, LOGS_PART, LOGS_READABLE, METRICS_PART, Machine, Need, SUPPLY, Shortage, Supply};
+use tidegate_event::internal::{
+    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, Need, SUPPLY, Shortage, Supply,
+};
 use tidegate_event::{
     ClusterViews, Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind,
 };
@@ -163,7 +165,10 @@ impl CoverageTracker {
     }
 
     fn update_input(&mut self, input: Input, resource: &Resource, supply: &Supply) {
-        match supply.lack().filter(|lack| lack.shortage == Shortage::Missing) {
+        // A failing checkpoint store opens its own issue. Unlike a running scan, it has a fix.
+        let is_store_failure =
+            |lack: &Lack| input == Input::Checkpoint && lack.shortage == Shortage::Interrupted && !lack.fix.is_empty();
+        match supply.lack().filter(|lack| lack.shortage == Shortage::Missing || is_store_failure(lack)) {
             Some(lack) => self.inputs.fail(input, resource, &lack.reason),
             None => self.inputs.restore(input, resource),
         }

@@ -3,7 +3,7 @@
 use tidegate_event::{Reading, Resource, Severity};
 
 use super::progress::Problem;
-use super::{Lag, LagReading};
+use super::{Lag, LagNote, LagReading};
 use crate::IssueDetails;
 use crate::clock::to_ms;
 use crate::figure::{capitalized, duration, elapsed};
@@ -17,6 +17,30 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
             Severity::Error,
             format!("has stopped and is {age} behind"),
             "Check that the consumer's service is running, and search its log for an error about that event. Then restart it.",
+        ),
+        Problem::Unreadable => (
+            Severity::Error,
+            format!("has an unreadable checkpoint and may be {age} behind"),
+            "Check that the consumer's service and its checkpoint store are running, and that tidegate can reach the store. \
+             If the service keeps restarting, search its log for an error about that event.",
+        ),
+        Problem::Unsaved => (
+            Severity::Warning,
+            "has no known checkpoint, although events arrive".to_owned(),
+            "Check that the consumer's service is running. If it is, correct `checkpoint` in its [[source.consumer]], and run \
+             `tidegate check --probe`.",
+        ),
+        Problem::Ignoring => (
+            Severity::Warning,
+            format!("is {age} behind, unless it ignores these events"),
+            "Set `type_prefixes` in its [[source.consumer]] to the event types that it handles. If it handles this type, \
+             check that its service is running.",
+        ),
+        Problem::Unlinked => (
+            Severity::Error,
+            format!("gets no new events, because {} does not run", projection(reading)),
+            "Check the projection in KurrentDB's admin UI. Enable it if it is stopped, or disable and enable it if it hangs. \
+             Do not reset it, because its consumers would then receive all events again.",
         ),
         Problem::FallingBehind => (
             Severity::Warning,
@@ -40,14 +64,25 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
         Reading::new(CONSUMER_LAG, age.as_secs_f64().round(), "s").with_limit(reading.max_lag.as_secs_f64())
     };
     IssueDetails::new(severity, format!("{subject} {state}"))
-        .with_cause(cause(problem, reading))
+        .with_cause(
+            reading.incident.iter().fold(cause(problem, reading), |cause, shared| format!("{cause} {}", shared.text)),
+        )
         .with_remedy(remedy)
-        .with_evidence(reading.lag.age().map(lag))
+        .with_evidence(reading.age().map(lag))
+}
+
+fn projection(reading: &LagReading) -> &str {
+    if let Some(LagNote::Unlinked { projection, .. }) = &reading.note { projection } else { "its projection" }
 }
 
 fn cause(problem: Problem, reading: &LagReading) -> String {
-    let stream = &reading.stream;
+    let (stream, threshold) = (&reading.stream, duration(reading.max_lag));
     match &reading.lag {
+        _ if problem == Problem::Unlinked => format!(
+            "The system projection {} writes {stream}. It has not run for at least {threshold}, while applications have \
+             written events.",
+            projection(reading)
+        ),
         Lag::Ahead { checkpoint, end } => {
             format!("Its checkpoint {checkpoint} is beyond the end of {stream}, which ends at {end}.")
         }
@@ -60,15 +95,30 @@ fn cause(problem: Problem, reading: &LagReading) -> String {
             )
         }
         Lag::Behind { checkpoint, event, age, done_in } => {
-            let progress = match (problem, checkpoint, done_in) {
-                (Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
-                (Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
-                (_, _, Some(time)) => {
+            let age = elapsed(to_ms(*age));
+            let progress = match (&reading.note, problem, checkpoint, done_in) {
+                (Some(LagNote::Unreadable(reason)), ..) => {
+                    return format!(
+                        "The checkpoint is unreadable, so the real lag is unknown: {reason}. Event {event} follows the last \
+                         known position, and is {age} old (threshold {threshold})."
+                    );
+                }
+                (Some(LagNote::Unsaved(reason)), ..) => {
+                    return format!(
+                        "tidegate has never read a checkpoint: {reason}. Event {event} is {age} old (threshold {threshold})."
+                    );
+                }
+                (Some(LagNote::Ignored(name)), ..) => format!(
+                    "The checkpoint has passed the waiting event types before, such as {name}, and was never seen to stop at one"
+                ),
+                (_, Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
+                (_, Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
+                (.., Some(time)) => {
                     format!("At this rate, the consumer needs about {} to catch up", elapsed(to_ms(*time)))
                 }
+                (_, Problem::CatchingUp, ..) => format!("The checkpoint in {stream} advances"),
                 _ => format!("The checkpoint in {stream} advances, but too slowly"),
             };
-            let (age, threshold) = (elapsed(to_ms(*age)), duration(reading.max_lag));
             format!("Event {event} has waited for {age} (threshold {threshold}). {progress}.")
         }
         _ => String::new(),
@@ -79,6 +129,8 @@ pub(super) fn resolution(problem: Option<Problem>, reading: &LagReading) -> Stri
     if problem == Some(Problem::Ahead) {
         let stream = &reading.stream;
         format!("The checkpoint is within {stream} again. Unless someone reset it, the consumer has skipped events.")
+    } else if reading.note.is_some() {
+        format!("No event is overdue ({reading}).")
     } else {
         format!("The consumer is {}.", reading.lag)
     }

@@ -5,9 +5,10 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::Name;
+use tidegate_event::internal::saved;
+use tidegate_event::{IssueEvent, Name};
 
-use super::{Lag, LagReading};
+use super::{Lag, LagNote, LagReading};
 use crate::clock::to_ms;
 use crate::resources::State;
 
@@ -27,6 +28,14 @@ pub(super) enum Problem {
     /// It only continues an open issue.
     CatchingUp,
     Ahead,
+    /// Events wait after the last known checkpoint.
+    Unreadable,
+    /// Events wait, and there has never been a checkpoint.
+    Unsaved,
+    /// The waiting events have types that it seems to ignore.
+    Ignoring,
+    /// Its stream lacks new events, because a system projection does not run.
+    Unlinked,
 }
 
 /// The conclusion from a reading.
@@ -45,6 +54,12 @@ pub(super) struct Progress {
     pub(super) reported: Option<(Problem, i64)>,
     /// The waiting event and its age in the last reading.
     waiting: Option<(Name, Duration)>,
+    /// Since when applications have written while the projection of its stream does not run.
+    #[serde(default)]
+    unlinked_since: Option<i64>,
+    /// The incident of the open issue.
+    #[serde(default)]
+    pub(super) incident: Option<Name>,
     #[serde(skip)]
     pub(super) pending: Option<(Problem, LagReading)>,
 }
@@ -75,6 +90,29 @@ impl Progress {
     }
 
     pub(super) fn assess(&mut self, reading: &LagReading, at: i64) -> Verdict {
+        let own = self.assess_lag(reading, at);
+        if reading.lag.age().is_none() {
+            return own;
+        }
+        let lacks_events = matches!(reading.note, Some(LagNote::Unlinked { has_writes: true, .. }));
+        self.unlinked_since = lacks_events.then(|| self.unlinked_since.unwrap_or(at));
+        let stop = match reading.note {
+            Some(LagNote::Unreadable(_)) => Problem::Unreadable,
+            Some(LagNote::Unsaved(_)) => Problem::Unsaved,
+            Some(LagNote::Ignored(_)) => Problem::Ignoring,
+            _ => Problem::Stopped,
+        };
+        match (own, self.unlinked_since) {
+            (_, Some(since)) => verdict(Problem::Unlinked, at - since, to_ms(reading.max_lag)),
+            (Verdict::Confirmed(Problem::Stopped), _) => Verdict::Confirmed(stop),
+            (Verdict::Pending(Problem::Stopped), _) => Verdict::Pending(stop),
+            // A recovery needs a current checkpoint.
+            (Verdict::Healthy, _) if stop == Problem::Unreadable => Verdict::Undecided,
+            _ => own,
+        }
+    }
+
+    fn assess_lag(&mut self, reading: &LagReading, at: i64) -> Verdict {
         let max_lag = to_ms(reading.max_lag);
         match reading.lag {
             Lag::None => {
@@ -82,7 +120,8 @@ impl Progress {
                 Verdict::Healthy
             }
             Lag::Behind { checkpoint, age, done_in, .. } => {
-                self.timers.behind(checkpoint, to_ms(age), done_in.is_some(), max_lag, at)
+                let gains = done_in.is_some() || reading.note == Some(LagNote::CatchingUp);
+                self.timers.behind(checkpoint, to_ms(age), gains, max_lag, at)
             }
             Lag::Ahead { .. } | Lag::Lost { .. } => {
                 let since = self.timers.ahead_since.unwrap_or(at);
@@ -141,17 +180,25 @@ fn verdict(problem: Problem, lasted: i64, required: i64) -> Verdict {
 impl State for Progress {
     fn reset(&mut self) {
         self.timers = Timers::default();
+        self.unlinked_since = None;
         self.pending = None;
+    }
+
+    fn resume(&mut self, issue: &IssueEvent) {
+        self.incident.clone_from(&saved(&issue.key).incident);
     }
 
     fn skip(&mut self, pause: i64) {
         let Timers { idle_at, waiting_since, losing_since, within_since, ahead_since, .. } = &mut self.timers;
-        for time in [idle_at, waiting_since, losing_since, within_since, ahead_since].into_iter().flatten() {
+        for time in [idle_at, waiting_since, losing_since, within_since, ahead_since, &mut self.unlinked_since]
+            .into_iter()
+            .flatten()
+        {
             *time += pause;
         }
     }
 
     fn has_progress(&self) -> bool {
-        self.timers.idle_at.is_none()
+        self.timers.idle_at.is_none() || self.unlinked_since.is_some()
     }
 }

@@ -23,6 +23,45 @@ pub struct LagReading {
     pub max_lag: Duration,
     /// The result.
     pub lag: Lag,
+    /// The limit of that result.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub note: Option<LagNote>,
+    /// The failure that it shares with other consumers.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incident: Option<LagIncident>,
+}
+
+/// A fact that changes the meaning of a [`Lag`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LagNote {
+    /// The checkpoint is unreadable for this reason. The lag counts from the last known one.
+    Unreadable(Name),
+    /// The source has never read a checkpoint, for this reason.
+    Unsaved(Name),
+    /// The overdue events have types that the consumer seems to ignore, such as this one.
+    Ignored(Name),
+    /// No event is known to have matched its prefixes.
+    Unmatched,
+    /// It gains, but there is no reliable estimate.
+    CatchingUp,
+    /// The system projection that writes its stream does not run.
+    Unlinked {
+        /// The name of the projection.
+        projection: Name,
+        /// Whether applications have written events since it stopped.
+        has_writes: bool,
+    },
+}
+
+/// The failure of a checkpoint store or a projection that several consumers use.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LagIncident {
+    /// It differs for each failure.
+    pub id: Name,
+    /// The sentence that lists the consumers.
+    pub text: Name,
 }
 
 /// The state of a consumer. `Display` writes a few words for a table.
@@ -71,7 +110,14 @@ impl LagReading {
 
     /// Creates a reading.
     pub fn new(name: Name, stream: Name, max_lag: Duration, lag: Lag) -> Self {
-        Self { name, stream, max_lag, lag }
+        Self { name, stream, max_lag, lag, note: None, incident: None }
+    }
+
+    /// Returns the lag of the read model; `None` if the checkpoint or the stream is not current.
+    pub fn age(&self) -> Option<Duration> {
+        let is_unknown =
+            matches!(self.note, Some(LagNote::Unreadable(_) | LagNote::Unsaved(_) | LagNote::Unlinked { .. }));
+        self.lag.age().filter(|_| !is_unknown)
     }
 
     /// Returns the part of the resource of its issue.
@@ -90,6 +136,22 @@ impl LagReading {
     pub fn from_sample(sample: &Sample) -> Option<Self> {
         let json = sample.labels.value("json").filter(|_| *sample.name == *Self::METRIC)?;
         serde_json::from_str(json).ok()
+    }
+}
+
+/// Writes the state in a few words.
+impl fmt::Display for LagReading {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lag = &self.lag;
+        match &self.note {
+            None => write!(f, "{lag}"),
+            Some(LagNote::Unreadable(_)) => f.write_str("lag unknown, checkpoint unreadable"),
+            Some(LagNote::Unsaved(_)) => f.write_str("lag unknown, no checkpoint yet"),
+            Some(LagNote::Ignored(_)) => write!(f, "{lag}, or ignoring these events"),
+            Some(LagNote::Unmatched) => f.write_str("no event has matched its prefixes yet"),
+            Some(LagNote::CatchingUp) => write!(f, "{lag}, catching up"),
+            Some(LagNote::Unlinked { projection, .. }) => write!(f, "lag unknown, {projection} does not run"),
+        }
     }
 }
 

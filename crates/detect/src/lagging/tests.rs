@@ -16,9 +16,19 @@ fn detector() -> ConsumerLagging {
 }
 
 fn play(detector: &mut ConsumerLagging, seconds: std::ops::Range<i64>, lag: impl Fn(i64) -> Lag) -> Vec<Finding> {
+    play_with(detector, seconds, lag, |_| {})
+}
+
+fn play_with(
+    detector: &mut ConsumerLagging,
+    seconds: std::ops::Range<i64>,
+    lag: impl Fn(i64) -> Lag,
+    change: impl Fn(&mut LagReading),
+) -> Vec<Finding> {
     let mut findings = Vec::new();
     for second in seconds.step_by(15) {
-        let reading = LagReading::new("summary".into(), "$all".into(), Duration::from_mins(5), lag(second));
+        let mut reading = LagReading::new("summary".into(), "$all".into(), Duration::from_mins(5), lag(second));
+        change(&mut reading);
         findings.extend(tick(detector, second));
         findings.extend(observe(detector, &reading.to_sample(&cluster(), at(second)).unwrap().into()));
     }
@@ -108,4 +118,52 @@ fn restart_with_a_wrong_clock_keeps_the_error_open() {
     let findings = play(&mut second, 405..800, |t| behind(7, t - 405, false));
     assert!(findings.iter().all(|finding| matches!(finding.condition, Condition::Met(_))), "{findings:?}");
     assert_eq!(cause(&play(&mut second, 810..820, |_| Lag::None)[0]), "The consumer is up to date.");
+}
+
+#[test]
+fn note_sets_the_severity_and_the_text_of_a_stop() {
+    for (note, severity, words) in [
+        (LagNote::Unreadable("refused".into()), Severity::Error, "the real lag is unknown: refused"),
+        (LagNote::Unsaved("no row".into()), Severity::Warning, "never read a checkpoint: no row"),
+        (LagNote::Ignored("LoggedIn".into()), Severity::Warning, "such as LoggedIn"),
+    ] {
+        let mut detector = detector();
+        let opened =
+            play_with(&mut detector, 0..330, |t| behind(7, t, false), |reading| reading.note = Some(note.clone()));
+        assert_eq!((opened[0].at, details(&opened[0]).severity), (at(315), severity));
+        assert!(cause(&opened[0]).contains(words), "{opened:?}");
+        assert_eq!(details(&play(&mut detector, 330..345, |t| behind(7, t, false))[0]).severity, Severity::Error);
+    }
+}
+
+#[test]
+fn stopped_projection_is_an_error_after_writes_also_across_a_restart() {
+    let stopped = |has_writes| {
+        move |reading: &mut LagReading| {
+            reading.note = Some(LagNote::Unlinked { projection: "$by_category".into(), has_writes });
+        }
+    };
+    let (mut first, mut second) = (detector(), detector());
+    assert_eq!(play_with(&mut first, 0..600, |_| Lag::None, stopped(false)), []);
+    assert_eq!(play_with(&mut first, 600..750, |_| Lag::None, stopped(true)), []);
+    second.restore_progress(&first.save_progress().unwrap(), Duration::ZERO);
+    let opened = play_with(&mut second, 750..990, |_| Lag::None, stopped(true));
+    assert_eq!((opened.len(), opened[0].at, details(&opened[0]).severity), (1, at(900), Severity::Error));
+    assert!(details(&opened[0]).summary.contains("$by_category"));
+    assert_eq!(cause(&play(&mut second, 990..1_000, |_| Lag::None)[0]), "The consumer is up to date.");
+}
+
+#[test]
+fn only_an_issue_that_opens_during_the_failure_of_a_store_shares_its_incident() {
+    let fail = |reading: &mut LagReading| {
+        reading.note = Some(LagNote::Unreadable("refused".into()));
+        reading.incident = Some(LagIncident { id: "store@1".into(), text: "".into() });
+    };
+    for (failure, is_shared) in [(150, true), (450, false)] {
+        let mut detector = detector();
+        play(&mut detector, 0..failure, |t| behind(7, t, false));
+        let findings = play_with(&mut detector, failure..600, |t| behind(7, t, false), fail);
+        assert_eq!(tidegate_event::internal::saved(&findings[0].key).incident.is_some(), is_shared);
+        assert_eq!(play_with(&mut detector, 600..700, |_| Lag::None, fail), [], "a recovery needs a checkpoint");
+    }
 }

@@ -44,6 +44,11 @@ impl Reader {
         {
             return Err(UNIMPLEMENTED);
         }
+        // The mock has no secondary indexes.
+        let mut prefixes = filter.iter().flat_map(|filter| &filter.stream).flat_map(|one| &one.prefixes);
+        if prefixes.any(|prefix| prefix.starts_with("$idx-")) {
+            return Err(INVALID);
+        }
         let name = stream.as_ref().and_then(|start| start.stream.clone()).map_or(ALL.to_owned(), |stream| stream.name);
         if streams.denied.contains(&name) {
             return Err(DENIED);

@@ -44,6 +44,9 @@ pub(crate) enum ReadError {
     Deleted,
     #[error("no event starts at this position")]
     InvalidPosition,
+    /// The node refuses this request with this status, but may accept others.
+    #[error("the node refuses the request with the gRPC status {0}")]
+    Refused(String),
     /// A failure that another node may not have.
     #[error("{0}")]
     Node(String),
@@ -57,6 +60,7 @@ pub(crate) struct Connection {
     authorization: Option<HeaderValue>,
     calls: AtomicU32,
     failures: AtomicU32,
+    refusals: AtomicU32,
     _task: JoinSet<Result<(), h2::Error>>,
 }
 
@@ -90,6 +94,7 @@ impl Connection {
             authorization,
             calls: 0.into(),
             failures: 0.into(),
+            refusals: 0.into(),
             _task: task,
         })
     }
@@ -99,7 +104,7 @@ impl Connection {
     }
 
     pub(crate) fn has_failed(&self) -> bool {
-        self.failures.load(Ordering::Relaxed) > 0
+        self.failures.load(Ordering::Relaxed) > 0 || self.refusals.load(Ordering::Relaxed) > 0
     }
 
     pub(crate) async fn read(&self, read: &Read<'_>) -> Result<Call<'_>, ReadError> {
@@ -137,6 +142,7 @@ impl Connection {
         let late = |_| Err(ReadError::node(format!("no complete response within {} s", TIMEOUT.as_secs())));
         let result = timeout_at(deadline, step).await.unwrap_or_else(late);
         self.failures.fetch_add(matches!(result, Err(ReadError::Node(_))).into(), Ordering::Relaxed);
+        self.refusals.fetch_add(matches!(result, Err(ReadError::Refused(_))).into(), Ordering::Relaxed);
         result
     }
 }
@@ -187,6 +193,7 @@ fn check_status(headers: &HeaderMap) -> Result<(), ReadError> {
         "3" if text(headers, "grpc-message").contains("invalid position") => ReadError::InvalidPosition,
         "7" => ReadError::Denied,
         "9" if text(headers, "exception") == "stream-deleted" => ReadError::Deleted,
+        status @ ("2" | "3" | "5" | "9" | "11") => ReadError::Refused(status.to_owned()),
         "14" => ReadError::node("the node is busy or not ready"),
         "16" => ReadError::Unauthenticated,
         "" => ReadError::node("the response has no gRPC status"),

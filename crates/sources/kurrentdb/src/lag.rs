@@ -6,19 +6,26 @@ mod checkpoint;
 mod consumer;
 mod failure;
 mod history;
+mod incidents;
+mod links;
+mod lookup;
 mod metric;
 mod poller;
 #[cfg(feature = "postgres")]
 mod postgres;
+mod probe;
 mod scan;
 mod search;
+mod selection;
 mod session;
 mod stores;
 mod stream;
 mod trend;
+mod types;
 mod watched;
 
 pub use self::checkpoint::{Checkpoint, CheckpointStore};
 pub use self::consumer::Consumer;
 pub(crate) use self::consumer::LagSettings;
+pub(crate) use self::links::Links;
 pub(crate) use self::poller::LagPoller;

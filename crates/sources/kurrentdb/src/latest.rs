@@ -21,6 +21,8 @@ pub(crate) struct Results {
     pub(crate) earlier_end: Option<u64>,
     /// The gRPC calls of the source to each node since its last scrape.
     pub(crate) own_calls: BTreeMap<Name, f64>,
+    #[cfg(feature = "consumers")]
+    pub(crate) links: crate::lag::Links,
     /// When a node was last seen to have just started or stopped.
     pub(crate) last_start: Option<DateTime<Utc>>,
 }

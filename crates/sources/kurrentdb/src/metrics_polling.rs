@@ -271,6 +271,8 @@ impl MetricsPoller {
                 pace: self.pace,
             };
             projections.complete(&mut samples, &self.reader, &leader, origin).await;
+            #[cfg(feature = "consumers")]
+            self.latest.lock().links.observe(&self.node.name, &samples, leader.has_new_events);
             projections.add_supplies(&mut supplies);
             subscriptions.add_supplies(&mut supplies);
             samples.extend(connectors.poll(&self.client, &self.node, self.reader.version(), origin, self.pace).await);

@@ -51,7 +51,7 @@ pub(crate) async fn inspect(inner: &Arc<Inner>) -> (Inspection, ClusterState) {
         crate::lag::LagPoller::new(inner, &latest, crate::cursor::Parts::of(inner.memory.as_ref()).scans())
     {
         lag.nodes = Arc::clone(&nodes);
-        inspection.failures.extend(lag.probe().await);
+        lag.probe(&mut inspection).await;
     }
     inspection.advice = review(&round, &all);
     (inspection, round.state)

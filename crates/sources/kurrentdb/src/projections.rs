@@ -34,11 +34,12 @@ pub(crate) const STATISTICS: Endpoint = Endpoint {
 };
 const STATUS: &str = "kurrentdb.projection_status";
 const PROGRESS: &str = "kurrentdb.projection_progress";
+pub(crate) const POSITION: &str = "kurrentdb.projection_position";
 const PENDING_WRITES: [&str; 2] = ["writePendingEventsBeforeCheckpoint", "writePendingEventsAfterCheckpoint"];
 /// The longest label `reason`.
 pub(crate) const REASON_LIMIT: usize = 300;
 
-const NAMES: Names = Names {
+pub(crate) const NAMES: Names = Names {
     entry: "kurrentdb.projection_listed",
     count: "kurrentdb.projection_count",
     metrics: "kurrentdb.projection_",
@@ -213,7 +214,7 @@ impl Projections {
 }
 
 /// Returns the projection and the status that a sample reports as present or absent.
-fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
+pub(crate) fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
     let status = match &*sample.name {
         STATUS => sample.labels.value("status")?,
         "kurrentdb.projection_running" => "Running",
@@ -305,7 +306,7 @@ fn add_work(
         let reads_whole_log = projection["position"].as_str().is_some_and(is_in_whole_log);
         let values = [
             ("kurrentdb.projection_log_end", log_end.filter(|_| reads_whole_log)),
-            ("kurrentdb.projection_position", projection["position"].as_str().and_then(position)),
+            (POSITION, projection["position"].as_str().and_then(position)),
             ("kurrentdb.projection_buffered_events", projection["bufferedEvents"].as_f64()),
             (
                 "kurrentdb.projection_pending_writes",

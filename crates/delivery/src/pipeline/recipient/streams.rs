@@ -27,7 +27,7 @@ impl Recipient<'_> {
 
     /// Passes on the alerts that had a request in flight when their stream recovered.
     pub(super) fn pass_on_settled(&mut self, holds: &Holds, ledger: &Ledger, now: DateTime<Utc>) {
-        let streams = self.lane.outbox.progressed().iter().filter(|key| is_subscription(key));
+        let streams = self.lane.outbox.progressed().iter().filter(|key| can_share_alert(key));
         let latest: Vec<IssueEvent> = streams.filter_map(|key| self.state.singles.latest(key)).cloned().collect();
         for issue in &latest {
             self.pass_on(issue, holds, ledger, now);
@@ -37,7 +37,7 @@ impl Recipient<'_> {
     /// Returns whether another stream continues an alert with the ID of an issue that is about to be sent.
     pub(super) fn has_passed_on(&self, issue: &IssueEvent) -> bool {
         let outbox = &self.lane.outbox;
-        is_subscription(&issue.key)
+        can_share_alert(&issue.key)
             && outbox
                 .progress(issue)
                 .is_some_and(|progress| progress.is_unseen() && progress.delivered().agent.is_none())
@@ -69,6 +69,6 @@ impl Recipient<'_> {
     }
 }
 
-fn is_subscription(issue: &IssueKey) -> bool {
-    Kind::of(issue).is_some_and(|kind| kind.part == Part::Subscription)
+fn can_share_alert(issue: &IssueKey) -> bool {
+    Kind::of(issue).is_some_and(|kind| matches!(kind.part, Part::Subscription | Part::Consumer))
 }

@@ -13,6 +13,12 @@ pub(crate) enum Read<'a> {
     Last(&'a str),
     /// Events from a revision on, with resolved links, and then the last revision.
     Forwards { stream: &'a str, from: u64, count: u64 },
+    /// Events from a revision backwards, with resolved links.
+    Backwards { stream: &'a str, from: u64, count: u64 },
+    /// The event of the log at a position, or else the next one.
+    At(Position),
+    /// Events of the log before a position, the latest first.
+    Before(Position, u64),
     /// The last event of the log.
     LastOfAll,
     /// A subscription to the log after a position. A filtered read would return no position at its deadline.
@@ -52,6 +58,17 @@ impl Read<'_> {
                 control: Some(Control { compatibility: 1 }),
                 ..common
             },
+            Self::Backwards { stream, from, count } => {
+                Options { is_backwards: true, control: None, ..Self::Forwards { stream, from, count }.options() }
+            }
+            Self::At(position) => Options {
+                all: Some(InAll { position: Some(position), start: None, end: None }),
+                count: Some(1),
+                ..common
+            },
+            Self::Before(position, count) => {
+                Options { is_backwards: true, count: Some(count), ..Self::At(position).options() }
+            }
             Self::Scan(after, filter) => {
                 let position = Some(after).filter(|after| after.commit > 0);
                 let all = InAll { position, start: set.filter(|_| position.is_none()), end: None };

@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use serde_json::Value;
-use tidegate_base::Secret;
+use tidegate_base::{Revealed, Secret};
 use tidegate_event::Labels;
 use tidegate_http::HttpTransport;
 
-use super::failure::Failure;
+use super::failure::{Failure, StoreFailure};
 use super::metric::{self, Metric, MetricStore};
 #[cfg(feature = "postgres")]
 use super::postgres;
-use crate::grpc::{Connection, Read};
+use crate::grpc::{Connection, Read, Record};
 
 /// A custom location of a checkpoint, such as Redis or a file.
 ///
@@ -44,7 +44,8 @@ pub trait CheckpointStore: Send + Sync + 'static {
     /// Returns `None` if the consumer has handled no event. The source cancels the call after 10 s.
     ///
     /// # Errors
-    /// If the checkpoint cannot be read. The status page shows the error, so it must not contain a secret.
+    /// If the checkpoint cannot be read. The source then measures from the last known position. Alerts show the error, so it
+    /// must not contain a secret.
     async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>>;
 }
 
@@ -102,8 +103,13 @@ impl Checkpoint {
         Self(Location::Ready(Store::External(Arc::new(store))))
     }
 
-    pub(super) fn is_metric(&self) -> bool {
-        matches!(self.0, Location::Metric(_))
+    pub(super) fn url(&self) -> Option<Revealed> {
+        match &self.0 {
+            Location::Ready(_) => None,
+            Location::Metric(metric) => metric.url.reveal().ok(),
+            #[cfg(feature = "postgres")]
+            Location::Postgres(url, _) => url.reveal().ok(),
+        }
     }
 
     pub(super) fn check(&self, consumed: &str) -> Result<(), String> {
@@ -151,10 +157,17 @@ impl InStream {
         let stream = &self.stream;
         let last = async { connection.read(&Read::Last(stream)).await?.single().await };
         let Some(event) = last.await.map_err(|error| Failure::read(stream, error))? else {
-            return Err(Failure::Checkpoint(format!("the stream {stream} has no event")));
+            return Err(Failure::Checkpoint(StoreFailure::Absent(format!("the stream {stream} has no event"))));
         };
         let position = event.data.ok_or("is larger than 1 MiB".to_owned()).and_then(|data| find(&data, &self.field));
-        position.map_err(|problem| Failure::Checkpoint(format!("the last event of {stream} {problem}")))
+        position.map_err(|problem| {
+            Failure::Checkpoint(StoreFailure::Rejected(format!("the last event of {stream} {problem}")))
+        })
+    }
+
+    /// Returns the position in an event, if that is one of these checkpoints.
+    pub(super) fn position_in(&self, event: &Record) -> Option<u64> {
+        find(event.data.as_ref().filter(|_| event.stream == self.stream)?, &self.field).ok()?
     }
 }
 

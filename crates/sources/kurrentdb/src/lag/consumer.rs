@@ -1,13 +1,14 @@
 //! The settings of the consumers.
 
-use std::collections::BTreeSet;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::collections::{BTreeSet, HashMap};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use tidegate_event::Name;
 
 use super::checkpoint::{Checkpoint, Clients, Store};
-use crate::grpc::{Filter, Record};
+use super::selection::Selection;
+use crate::grpc::Record;
 use crate::{KurrentDbError, KurrentDbErrorKind};
 
 pub(super) const ALL: &str = "$all";
@@ -32,7 +33,7 @@ const MAX_CONSUMERS: usize = 2_000;
 pub struct Consumer {
     pub(super) name: Name,
     pub(super) stream: Name,
-    pub(super) filter: Filter,
+    pub(super) selection: Selection,
     pub(super) checkpoint: Checkpoint,
     pub(super) checkpoint_every: u32,
     pub(super) max_lag: Duration,
@@ -42,6 +43,8 @@ pub struct Consumer {
 #[derive(Default)]
 pub(crate) struct LagSettings {
     pub(super) consumers: Vec<(Consumer, Store)>,
+    /// For each consumer, the index of the first one whose checkpoint has the same URL.
+    pub(super) first_of_store: Vec<usize>,
     checkpoint_streams: BTreeSet<String>,
 }
 
@@ -51,22 +54,22 @@ impl Consumer {
         Self {
             name: name.into(),
             stream: stream.into(),
-            filter: Filter::NoSystemTypes,
+            selection: Selection::default(),
             checkpoint,
             checkpoint_every: 1,
             max_lag: Duration::from_mins(5),
         }
     }
 
-    /// Sets the consumer's filter on `$all` to the streams with these prefixes.
+    /// Sets the consumer's filter on `$all` to the streams with these prefixes, or to one secondary index.
     pub fn with_stream_prefixes(mut self, prefixes: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.filter = Filter::StreamPrefixes(prefixes.into_iter().map(Into::into).collect());
+        self.selection.streams = Some(prefixes.into_iter().map(Into::into).collect());
         self
     }
 
-    /// Sets the consumer's filter on `$all` to the event types with these prefixes.
+    /// Declares that the consumer handles only the event types with these prefixes.
     pub fn with_type_prefixes(mut self, prefixes: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.filter = Filter::TypePrefixes(prefixes.into_iter().map(Into::into).collect());
+        self.selection.types = Some(prefixes.into_iter().map(Into::into).collect());
         self
     }
 
@@ -88,20 +91,16 @@ impl Consumer {
     /// If a setting is invalid. The error has its key within the consumer.
     pub fn check(&self) -> Result<(), KurrentDbError> {
         use KurrentDbErrorKind::{Contradiction, InvalidFigure, InvalidPattern, Missing};
-        let (key, prefixes) = match &self.filter {
-            Filter::NoSystemTypes => ("", None),
-            Filter::StreamPrefixes(prefixes) => ("stream_prefixes", Some(prefixes)),
-            Filter::TypePrefixes(prefixes) => ("type_prefixes", Some(prefixes)),
-        };
+        let lists = [("stream_prefixes", &self.selection.streams), ("type_prefixes", &self.selection.types)];
+        let is_invalid =
+            |all: &Vec<String>| all.is_empty() || all.iter().any(|one| one.is_empty() || one.ends_with('*'));
         let (kind, key, problem) = if self.name.trim().is_empty() || self.name.contains(char::is_control) {
             (Missing, "name", "is empty or has a control character; set one such as `order-summary`".to_owned())
         } else if self.stream.is_empty() {
             (Missing, "stream", "is empty; set `$all` or the name of a stream".to_owned())
-        } else if prefixes.is_some() && !self.reads_all() {
-            (Contradiction, key, "works only with `stream = \"$all\"`; remove it".to_owned())
-        } else if prefixes
-            .is_some_and(|all| all.is_empty() || all.iter().any(|one| one.is_empty() || one.ends_with('*')))
-        {
+        } else if self.selection.streams.is_some() && !self.reads_all() {
+            (Contradiction, "stream_prefixes", "works only with `stream = \"$all\"`; remove it".to_owned())
+        } else if let Some((key, _)) = lists.into_iter().find(|(_, all)| all.as_ref().is_some_and(is_invalid)) {
             (InvalidPattern, key, "needs prefixes that are not empty and have no `*`, such as `order-`".to_owned())
         } else if !(1..=MAX_CHECKPOINT_EVERY).contains(&self.checkpoint_every) {
             (
@@ -126,27 +125,24 @@ impl Consumer {
     /// Returns whether it explicitly reads streams that are named like those of checkpoints.
     fn names_checkpoint_prefix(&self) -> bool {
         let is_named = |name: &str| name.contains(CHECKPOINT_PREFIX);
-        is_named(&self.stream)
-            || matches!(&self.filter, Filter::StreamPrefixes(all) if all.iter().any(|one| is_named(one)))
+        is_named(&self.stream) || self.selection.streams.iter().flatten().any(|one| is_named(one))
     }
 
     /// Returns the key of its saved scan. A scan is invalid after a change of these settings.
     pub(super) fn fingerprint(&self) -> u64 {
-        BuildHasherDefault::<DefaultHasher>::new().hash_one((
-            &self.name,
-            &self.stream,
-            &self.filter,
-            self.checkpoint_every,
-        ))
+        let mut hasher = DefaultHasher::new();
+        (&self.name, &self.stream, self.selection.filter(), self.checkpoint_every).hash(&mut hasher);
+        if let Selection { streams: Some(_), types: Some(types) } = &self.selection {
+            types.hash(&mut hasher);
+        }
+        hasher.finish()
     }
 
-    /// Returns whether an event passes its filter.
-    pub(super) fn selects(&self, event: &Record) -> bool {
-        let starts = |text: &str, prefixes: &[String]| prefixes.iter().any(|prefix| text.starts_with(prefix));
-        match &self.filter {
-            Filter::NoSystemTypes => !self.reads_all() || !event.stream.starts_with('$'),
-            Filter::StreamPrefixes(prefixes) => starts(&event.stream, prefixes),
-            Filter::TypePrefixes(prefixes) => starts(&event.event_type, prefixes),
+    fn selects(&self, event: &Record) -> bool {
+        if self.selection.has_prefixes() {
+            self.selection.matches(&event.stream, &event.event_type)
+        } else {
+            !self.reads_all() || !event.stream.starts_with('$')
         }
     }
 }
@@ -161,7 +157,10 @@ impl LagSettings {
             return Err(error(format!("there are {} consumers; the limit is {MAX_CONSUMERS}", consumers.len())));
         }
         let (mut settings, mut names, mut clients) = (Self::default(), BTreeSet::new(), Clients::default());
-        for consumer in consumers {
+        let mut urls = HashMap::new();
+        for (index, consumer) in consumers.into_iter().enumerate() {
+            let first = consumer.checkpoint.url().map_or(index, |url| *urls.entry((*url).to_owned()).or_insert(index));
+            settings.first_of_store.push(first);
             consumer.check()?;
             if !names.insert(consumer.name.clone()) {
                 return Err(error(format!("two consumers have the name `{}`; rename one", consumer.name)));
@@ -179,11 +178,11 @@ impl LagSettings {
         self.consumers.iter().map(|(consumer, _)| &consumer.name)
     }
 
-    /// Returns whether an event is neither a system event nor a checkpoint, also of a consumer that is not configured.
+    /// Returns whether an event counts for a consumer. System events and the checkpoints of any consumer never do.
     pub(super) fn is_work(&self, consumer: &Consumer, event: &Record) -> bool {
         let is_checkpoint = self.checkpoint_streams.contains(&event.stream)
             || (event.stream.starts_with(CHECKPOINT_PREFIX) && !consumer.names_checkpoint_prefix())
             || event.event_type.ends_with("CheckpointStored");
-        !is_checkpoint && !event.event_type.starts_with('$')
+        consumer.selects(event) && !is_checkpoint && !event.event_type.starts_with('$')
     }
 }

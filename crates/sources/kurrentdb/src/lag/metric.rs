@@ -12,6 +12,7 @@ use tidegate_exposition::{Format, Sample, Samples};
 use tidegate_http::{HttpTransport, Transport as _};
 
 use super::checkpoint::{CheckpointStore, parse};
+use super::failure::StoreFailure;
 use crate::metrics_polling::METRICS;
 
 #[derive(Clone)]
@@ -44,6 +45,19 @@ impl Metric {
         Ok(())
     }
 
+    fn position(&self, body: &[u8]) -> Result<Option<u64>, StoreFailure> {
+        let name = &self.name;
+        let mut series = Samples::new(body, Format::Text).flatten().filter(|one| self.matches(one));
+        match (series.next(), series.next()) {
+            (Some(only), None) if only.value == 0.0 || only.value.is_nan() => Err(StoreFailure::Unset),
+            (Some(only), None) => parse(&only.value.to_string()).map_err(StoreFailure::rejected),
+            (None, _) => Err(StoreFailure::Absent(format!("the response has no matching series of {name}"))),
+            _ => Err(StoreFailure::Rejected(format!(
+                "the response has several series of {name}; select one with `labels`"
+            ))),
+        }
+    }
+
     fn matches(&self, sample: &Sample<'_>) -> bool {
         sample.name == self.name
             && self.labels.iter().all(|(name, value)| sample.labels.get(name).as_deref() == Some(&**value))
@@ -53,17 +67,14 @@ impl Metric {
 #[async_trait]
 impl CheckpointStore for MetricStore {
     async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
-        let request = Request::get(&*self.metric.url.reveal()?).header(ACCEPT, METRICS.accept).body(Bytes::new())?;
-        let response = self.http.send(request).await?;
-        if response.status() != StatusCode::OK {
-            return Err(format!("the URL returns {}", response.status()).into());
-        }
-        let name = &self.metric.name;
-        let mut series = Samples::new(response.body(), Format::Text).flatten().filter(|one| self.metric.matches(one));
-        match (series.next(), series.next()) {
-            (Some(only), None) => Ok(parse(&only.value.to_string())?),
-            (None, _) => Err(format!("the response has no matching series of {name}").into()),
-            _ => Err(format!("the response has several series of {name}; select one with `labels`").into()),
+        let url = self.metric.url.reveal().map_err(StoreFailure::rejected)?;
+        let request = Request::get(&*url).header(ACCEPT, METRICS.accept).body(Bytes::new());
+        let response = self.http.send(request.map_err(StoreFailure::rejected)?).await?;
+        let status = format!("the URL returns {}", response.status());
+        match response.status() {
+            StatusCode::OK => Ok(self.metric.position(response.body())?),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(StoreFailure::Rejected(status).into()),
+            _ => Err(status.into()),
         }
     }
 }

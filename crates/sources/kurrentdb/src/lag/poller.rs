@@ -6,20 +6,23 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use futures::{StreamExt as _, stream};
-use tidegate_detect::LagReading;
 use tidegate_detect::internal::CONSUMER_LAG;
 use tidegate_event::Signal;
-use tidegate_event::internal::{Need, Shortage};
+use tidegate_event::internal::Need;
 use tidegate_scrape::SeriesTracker;
+use tidegate_source::Inspection;
 use tokio::time::{Instant, sleep_until};
 
-use super::Consumer;
 use super::checkpoint::Store;
+use super::incidents::Incidents;
+use super::links::Linking;
+use super::lookup::Lookup;
 use super::scan::Scanner;
 use super::search::Search;
-use super::session::Selector;
+use super::session::{Selector, Session};
 use super::stores::{self, Stores};
 use super::watched::Watched;
+use super::{Consumer, probe};
 use crate::builder::METRICS_INTERVAL;
 use crate::grpc::CONCURRENCY;
 use crate::latest::Latest;
@@ -31,6 +34,10 @@ use crate::source::Inner;
 const SHORT_INTERVAL: Duration = Duration::from_secs(4);
 /// The time for which a round waits for the checkpoint stores.
 const STORE_WAIT: Duration = Duration::from_secs(1);
+/// The time in each round for reading the events that consumers have passed.
+const REVIEW_TIME: Duration = Duration::from_secs(3);
+/// The most consumers whose prefixes the agent checks in one round.
+const PREFIX_CHECKS: usize = 8;
 
 /// Measures all consumers of a cluster. It moves into the task that waits for the next round and returns with the signals.
 pub(crate) struct LagPoller {
@@ -42,6 +49,7 @@ pub(crate) struct LagPoller {
     selector: Selector,
     stores: Stores,
     scanner: Scanner,
+    incidents: Incidents,
     series: SeriesTracker,
     interval: Duration,
     started: Instant,
@@ -70,6 +78,7 @@ impl LagPoller {
             selector: Selector::default(),
             stores: Stores::default(),
             scanner: Scanner::default(),
+            incidents: Incidents::default(),
             series: SeriesTracker::default(),
             interval,
             started: now,
@@ -79,7 +88,8 @@ impl LagPoller {
 
     /// Returns the searches as one line.
     pub(crate) fn saved(&self) -> String {
-        let scans = self.all().map(|(consumer, one)| (consumer.fingerprint(), one.search.to_saved(consumer)));
+        let all = self.inner.lag.consumers.iter().zip(&self.consumers);
+        let scans = all.map(|((consumer, store), one)| (consumer.fingerprint(), one.search.to_saved(consumer, store)));
         let scans: BTreeMap<_, _> = scans.collect();
         serde_json::to_string(&scans).unwrap_or_default()
     }
@@ -88,69 +98,111 @@ impl LagPoller {
         sleep_until(self.next).await;
         self.next = Instant::now() + self.interval;
         let at = self.inner.client.clock.system_time();
-        Box::pin(self.measure(STORE_WAIT)).await;
+        Box::pin(self.measure(None)).await;
         self.signals(at)
     }
 
-    /// Measures once, and describes the consumers that cannot be read.
-    pub(crate) async fn probe(&mut self) -> Vec<String> {
-        Box::pin(self.measure(stores::TIMEOUT + STORE_WAIT)).await;
-        let failure = |(consumer, watched): (&Consumer, &Watched)| {
-            let supply = watched.supply(consumer, &self.inner);
-            let lack = supply.lack().filter(|lack| lack.shortage == Shortage::Missing)?;
-            Some(format!("{}; {} ({})", lack.reason, lack.fix, self.inner.cluster))
-        };
-        let mut failures: Vec<String> = self.all().filter_map(failure).collect();
-        failures.dedup();
-        failures
+    /// Measures once, and describes the consumers.
+    pub(crate) async fn probe(&mut self, inspection: &mut Inspection) {
+        Box::pin(self.measure(Some(inspection))).await;
+        inspection.failures.extend(probe::failures(self.all(), &self.inner));
     }
 
     fn all(&self) -> impl Iterator<Item = (&Consumer, &Watched)> {
         self.inner.lag.consumers.iter().map(|(consumer, _)| consumer).zip(&self.consumers)
     }
 
-    async fn measure(&mut self, wait: Duration) {
+    async fn measure(&mut self, inspection: Option<&mut Inspection>) {
         let inner = Arc::clone(&self.inner);
-        let settings = &*inner.lag;
+        let wait = if inspection.is_some() { stores::TIMEOUT + STORE_WAIT } else { STORE_WAIT };
         // The checkpoints come first, so that a healthy one is never beyond the end.
-        let mut fetched = self.stores.fetch(settings, wait).await;
-        match self.selector.open(&inner.client, &self.nodes, &self.latest).await {
-            Ok(session) => {
-                let mut reads = Vec::new();
-                for (index, (watched, (consumer, store))) in
-                    self.consumers.iter_mut().zip(&settings.consumers).enumerate()
-                {
-                    reads.push(watched.start(consumer, store, fetched.remove(&index), &session));
-                }
-                let jobs: Vec<_> = stream::iter(reads).buffer_unordered(CONCURRENCY).collect().await;
-                let (of_all, others): (Vec<_>, Vec<_>) =
-                    jobs.into_iter().flatten().partition(|job| job.consumer.reads_all());
-                let searches: Vec<_> =
-                    others.into_iter().map(|job| super::stream::search(job, settings, &session)).collect();
-                stream::iter(searches).buffer_unordered(CONCURRENCY).count().await;
-                self.scanner.search(of_all, settings, &session, self.interval).await;
-                self.selector.close(&session, &self.latest);
+        let mut fetched = self.stores.fetch(&inner.lag, wait).await;
+        let session = match self.selector.open(&inner.client, &self.nodes, &self.latest).await {
+            Ok(session) => session,
+            Err(failure) => {
+                self.consumers.iter_mut().for_each(|watched| watched.result = Err(failure.clone()));
+                return self.assess();
             }
-            Err(failure) => self.consumers.iter_mut().for_each(|watched| watched.result = Err(failure.clone())),
+        };
+        let mut reads = Vec::new();
+        for (index, (watched, (consumer, store))) in self.consumers.iter_mut().zip(&inner.lag.consumers).enumerate() {
+            reads.push(watched.read_checkpoint(consumer, store, fetched.remove(&index), &session));
         }
+        stream::iter(reads).buffer_unordered(CONCURRENCY).count().await;
+        let mut lookup = Lookup::new(&session.main);
+        self.review_types(&mut lookup).await;
+        self.search(&session).await;
+        let is_short = inspection.is_some() || inner.metrics.as_ref().is_some_and(|metrics| metrics.is_short_run);
+        self.check_prefixes(&mut lookup, if is_short { usize::MAX } else { PREFIX_CHECKS }).await;
+        self.assess();
+        if let Some(inspection) = inspection {
+            for (watched, (consumer, _)) in self.consumers.iter().zip(&inner.lag.consumers) {
+                probe::describe(consumer, watched, &mut lookup, inspection).await;
+            }
+        }
+        self.selector.close(&session, &self.latest);
+    }
+
+    /// Returns the time between two rounds by the cluster's clock.
+    fn step(&self) -> Duration {
+        self.interval.mul_f64(self.inner.gossip.intervals.pace)
+    }
+
+    async fn review_types(&mut self, lookup: &mut Lookup<'_>) {
+        let (settings, step, until) = (&*self.inner.lag, self.step(), Instant::now() + REVIEW_TIME);
+        for (watched, consumer) in self.consumers.iter_mut().zip(&settings.consumers) {
+            if Instant::now() < until {
+                watched.review_types(consumer, settings, lookup, step).await;
+            }
+        }
+    }
+
+    async fn search(&mut self, session: &Session<'_>) {
+        let settings = &*self.inner.lag;
+        let (mut of_all, mut searches) = (Vec::new(), Vec::new());
         for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&settings.consumers) {
-            watched.lag = watched.assess(consumer, &inner, self.started);
+            match watched.job(consumer) {
+                Some(job) if consumer.reads_all() => of_all.push(job),
+                Some(job) => searches.push(super::stream::search(job, settings, session)),
+                None => {}
+            }
+        }
+        stream::iter(searches).buffer_unordered(CONCURRENCY).count().await;
+        self.scanner.search(of_all, settings, session, self.interval).await;
+    }
+
+    async fn check_prefixes(&mut self, lookup: &mut Lookup<'_>, mut most: usize) {
+        let (settings, until) = (&*self.inner.lag, Instant::now() + REVIEW_TIME);
+        for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&settings.consumers) {
+            if most > 0 && Instant::now() < until && watched.check_prefixes(consumer, settings, lookup).await {
+                most -= 1;
+            }
+        }
+    }
+
+    fn assess(&mut self) {
+        let step = self.step();
+        for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&self.inner.lag.consumers) {
+            let before = if self.inner.metrics.is_some() { watched.search.linking } else { Linking::Works };
+            watched.search.linking = self.latest.lock().links.state(&consumer.stream, before);
+            watched.assess(consumer, &self.inner, self.started, step);
         }
     }
 
     fn signals(&mut self, at: DateTime<Utc>) -> Vec<Signal> {
-        let cluster = &self.inner.cluster;
+        let (cluster, settings) = (&self.inner.cluster, &self.inner.lag);
+        let mut readings: Vec<_> = self.all().map(|(consumer, watched)| watched.reading(consumer)).collect();
+        let stores =
+            settings.first_of_store.iter().copied().zip(self.consumers.iter().map(Watched::is_store_unavailable));
+        self.incidents.assign(&mut readings, stores, at);
         let mut signals = Vec::new();
-        for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&self.inner.lag.consumers) {
-            let reading =
-                LagReading::new(consumer.name.clone(), consumer.stream.clone(), consumer.max_lag, watched.lag.clone());
+        for ((watched, (consumer, _)), reading) in self.consumers.iter().zip(&settings.consumers).zip(readings) {
             let supply = watched.supply(consumer, &self.inner);
-            watched.warn_once(&supply, &self.inner);
             signals.extend(supply.report(Need::Checkpoint, &cluster.clone().with_part(reading.part()), at));
             let gauge = |age: Duration| {
                 Origin { resource: cluster, at }.gauge(CONSUMER_LAG, &[("consumer", &consumer.name)], age.as_secs_f64())
             };
-            let sample = reading.lag.age().and_then(gauge).inspect(|sample| self.series.add(sample));
+            let sample = reading.age().and_then(gauge).inspect(|sample| self.series.add(sample));
             signals.extend(sample.into_iter().chain(reading.to_sample(cluster, at)).map(Signal::from));
         }
         signals.extend(self.series.finish(at).into_iter().map(Signal::from));

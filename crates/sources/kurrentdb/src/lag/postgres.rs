@@ -9,6 +9,7 @@ use tidegate_postgres::ValueReader;
 use tokio::sync::OnceCell;
 
 use super::checkpoint::{CheckpointStore, parse};
+use super::failure::StoreFailure;
 
 /// It is empty while the secret with the URL is unreadable.
 type Reader = Arc<OnceCell<ValueReader>>;
@@ -42,9 +43,17 @@ impl CheckpointStore for QueryStore {
     async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
         let read = async {
             let reader = self.reader.get_or_try_init(async || ValueReader::new(self.url.clone())).await?;
-            reader.read(&self.query).await
+            reader.read_rows(&self.query).await
         };
-        let text = read.await.map_err(|error| error.context().to_owned())?;
-        Ok(text.map_or(Ok(None), |text| parse(&text))?)
+        let mut rows = read.await.map_err(|error| {
+            let reason = error.context().to_owned();
+            if ValueReader::is_rejection(&error) {
+                StoreFailure::Rejected(reason)
+            } else {
+                StoreFailure::Unavailable(reason)
+            }
+        })?;
+        let text = rows.pop().ok_or_else(|| StoreFailure::Absent("the query returns no row".to_owned()))?;
+        Ok(text.map_or(Ok(None), |text| parse(&text)).map_err(StoreFailure::rejected)?)
     }
 }

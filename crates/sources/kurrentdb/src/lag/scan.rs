@@ -35,6 +35,9 @@ struct Member<'a> {
     job: Job<'a>,
     /// The events that have passed its filter in this round, although it did not need them.
     surplus: u32,
+    filter: Filter,
+    /// Whether the server may refuse a scan with its filter.
+    is_alone: bool,
 }
 
 /// The values that all scans of a round have in common.
@@ -69,7 +72,7 @@ impl Scanner {
             .last_end
             .replace(end.commit)
             .map_or(u64::MAX, |last| last.min(end.commit.saturating_sub(RECENT_BYTES)));
-        let members = jobs.into_iter().map(|job| Member { job, surplus: 0 }).filter(|member| member.is_open(end));
+        let members = jobs.into_iter().map(Member::new).filter(|member| member.is_open(end));
         let (recent, old): (Vec<_>, Vec<_>) = members.partition(|member| member.start().commit >= boundary);
         log.scan_recent(recent).await;
         self.budget = self.budget.min(0.0) + interval.as_secs_f64() * SHARE;
@@ -124,7 +127,12 @@ fn position(event: Option<Record>) -> Position {
     event.map(|event| event.position).unwrap_or_default()
 }
 
-impl Member<'_> {
+impl<'a> Member<'a> {
+    fn new(job: Job<'a>) -> Self {
+        let selection = &job.consumer.selection;
+        Self { surplus: 0, filter: selection.filter(), is_alone: selection.needs_index(), job }
+    }
+
     fn start(&self) -> Position {
         self.job.search.scanned.unwrap_or_default()
     }
@@ -140,7 +148,7 @@ impl Member<'_> {
 
     /// Returns whether the server can combine their filters.
     fn fits(&self, other: &Member<'_>) -> bool {
-        discriminant(&self.job.consumer.filter) == discriminant(&other.job.consumer.filter)
+        !self.is_alone && !other.is_alone && discriminant(&self.filter) == discriminant(&other.filter)
     }
 }
 
@@ -169,7 +177,7 @@ impl Log<'_> {
             self.scan(&mut group, until).await;
             group.retain(|member| member.is_open(self.end));
             if group.len() > 1 {
-                noisy.extend(group.extract_if(.., |member| member.is_noisy()));
+                noisy.extend(group.extract_if(.., |member| member.is_noisy() || member.is_alone));
             }
         }
         noisy
@@ -179,9 +187,12 @@ impl Log<'_> {
     async fn scan(&self, group: &mut [Member<'_>], until: Instant) {
         let start = group[0].start();
         let Err(error) = self.subscribe(group, start, until).await else { return };
-        for Member { job, .. } in group.iter_mut().filter(|member| member.start() == start) {
-            // The log was replaced since the last scan.
-            if error == ReadError::InvalidPosition && job.search.has_advanced() {
+        let is_shared_refusal = group.len() > 1 && matches!(error, ReadError::Refused(_) | ReadError::Denied);
+        for Member { job, is_alone, .. } in group.iter_mut().filter(|member| member.start() == start) {
+            if is_shared_refusal {
+                *is_alone = true;
+            } else if error == ReadError::InvalidPosition && job.search.has_advanced() {
+                // The log was replaced since the last scan.
                 job.search.restart();
                 *job.result = Err(Failure::read(ALL, ReadError::node("the log has changed, so the scan starts again")));
             } else {
@@ -219,10 +230,10 @@ impl Log<'_> {
 
     /// Passes an event to the members that select it. Returns whether one of them causes too many needless transfers.
     fn offer(&self, group: &mut [Member<'_>], event: &Record) -> bool {
-        let selects = |job: &Job<'_>| job.consumer.selects(event) && self.settings.is_work(job.consumer, event);
+        let selects = |job: &Job<'_>| self.settings.is_work(job.consumer, event);
         let mut members: Vec<_> = group.iter_mut().filter(|member| selects(&member.job)).collect();
         let is_needed = members.iter().any(|member| member.job.search.needs(event.position));
-        for Member { job, surplus } in &mut members {
+        for Member { job, surplus, .. } in &mut members {
             *surplus += u32::from(!is_needed);
             job.search.add(job.consumer, event.position, event, None);
         }
@@ -231,10 +242,10 @@ impl Log<'_> {
 }
 
 fn combined_filter(group: &[Member<'_>]) -> Filter {
-    let mut filter = group[0].job.consumer.filter.clone();
+    let mut filter = group[0].filter.clone();
     if let Filter::StreamPrefixes(all) | Filter::TypePrefixes(all) = &mut filter {
         for member in group {
-            if let Filter::StreamPrefixes(own) | Filter::TypePrefixes(own) = &member.job.consumer.filter {
+            if let Filter::StreamPrefixes(own) | Filter::TypePrefixes(own) = &member.filter {
                 all.extend_from_slice(own);
             }
         }

@@ -5,7 +5,7 @@ use tokio::sync::OnceCell;
 
 use super::consumer::ALL;
 use super::failure::Failure;
-use crate::grpc::{Connection, ReadError};
+use crate::grpc::{Connection, Read, ReadError};
 use crate::latest::Latest;
 use crate::node::Node;
 use crate::node_client::NodeClient;
@@ -25,6 +25,7 @@ pub(super) struct Session<'a> {
     pub(super) main: Connection,
     leader: Option<Node>,
     to_leader: OnceCell<Result<Connection, ReadError>>,
+    first_end: OnceCell<Result<Option<u64>, ReadError>>,
     /// The end of the leader's log by its gossip. That can be beyond its last event.
     pub(super) written: u64,
 }
@@ -55,7 +56,14 @@ impl Selector {
                 Ok(main) => {
                     let leader =
                         usable.iter().find(|other| other.name == leader.name && *other != node).copied().cloned();
-                    return Ok(Session { client, main, leader, to_leader: OnceCell::new(), written });
+                    return Ok(Session {
+                        client,
+                        main,
+                        leader,
+                        to_leader: OnceCell::new(),
+                        first_end: OnceCell::new(),
+                        written,
+                    });
                 }
                 Err(other) => error = other,
             }
@@ -91,6 +99,18 @@ fn is_current(state: &ClusterState, node: &Node, required: u64) -> bool {
 }
 
 impl Session<'_> {
+    /// Returns the position of the last event in a stream. All consumers of `$all` share one read.
+    pub(super) async fn last_position(&self, stream: &str) -> Result<Option<u64>, Failure> {
+        let last = |read| async move { self.main.read(&read).await?.single().await };
+        let position = if stream == ALL {
+            let read = || async { Ok(last(Read::LastOfAll).await?.map(|event| event.position.commit)) };
+            self.first_end.get_or_init(read).await.clone()
+        } else {
+            last(Read::Last(stream)).await.map(|event| Some(event?.revision))
+        };
+        position.map_err(|error| Failure::read(stream, error))
+    }
+
     /// Returns the connection for confirming a problem, which a lagging follower could report falsely.
     pub(super) async fn leader(&self) -> &Connection {
         let Some(leader) = &self.leader else { return &self.main };

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::LagSettings;
 use super::checkpoint::{CheckpointStore, Store};
-use super::failure::Failure;
+use super::failure::{Failure, StoreFailure};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -21,7 +21,7 @@ pub(super) type Fetched = (Result<Option<u64>, Failure>, Instant);
 
 #[derive(Default)]
 pub(super) struct Stores {
-    tasks: JoinSet<(usize, Result<Option<u64>, String>)>,
+    tasks: JoinSet<(usize, Result<Option<u64>, StoreFailure>)>,
     /// The start of each running read, by the index of its consumer.
     running: BTreeMap<usize, Instant>,
 }
@@ -48,15 +48,20 @@ impl Stores {
         results
     }
 
-    fn finish(&mut self, (index, result): (usize, Result<Option<u64>, String>)) -> Option<(usize, Fetched)> {
+    fn finish(&mut self, (index, result): (usize, Result<Option<u64>, StoreFailure>)) -> Option<(usize, Fetched)> {
         Some((index, (result.map_err(Failure::Checkpoint), self.running.remove(&index)?)))
     }
 }
 
-async fn read(store: Arc<dyn CheckpointStore>) -> Result<Option<u64>, String> {
-    match timeout(TIMEOUT, AssertUnwindSafe(store.position()).catch_unwind()).await {
-        Ok(Ok(result)) => result.map_err(|error| describe(&*error)),
-        Ok(Err(_)) => Err("its store has panicked".to_owned()),
-        Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
-    }
+async fn read(store: Arc<dyn CheckpointStore>) -> Result<Option<u64>, StoreFailure> {
+    let reason = match timeout(TIMEOUT, AssertUnwindSafe(store.position()).catch_unwind()).await {
+        Ok(Ok(Ok(position))) => return Ok(position),
+        Ok(Ok(Err(error))) => match error.downcast::<StoreFailure>() {
+            Ok(failure) => return Err(*failure),
+            Err(other) => describe(&*other),
+        },
+        Ok(Err(_)) => "its store has panicked".to_owned(),
+        Err(_) => format!("no response within {} s", TIMEOUT.as_secs()),
+    };
+    Err(StoreFailure::Unavailable(reason))
 }

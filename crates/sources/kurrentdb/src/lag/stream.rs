@@ -8,6 +8,9 @@ use crate::grpc::{Connection, Item, Position, Read, Record};
 
 /// The most reads for a consumer in one round.
 const PAGES: u32 = 8;
+/// The events in the first read if only some types count. The server cannot filter a stream.
+const FILTERED_PAGE: u64 = 30;
+const LARGEST_PAGE: u64 = 3_000;
 
 pub(super) async fn search(mut job: Job<'_>, settings: &LagSettings, session: &Session<'_>) {
     // The event may have expired, so each round reads it again.
@@ -29,10 +32,13 @@ fn is_before_range(job: &Job<'_>, result: &Result<End, Failure>) -> bool {
 }
 
 async fn read(job: &mut Job<'_>, settings: &LagSettings, connection: &Connection) -> Result<End, Failure> {
+    let skips_types = job.consumer.selection.types.is_some() || job.search.skipped.is_some();
+    let first = if skips_types { FILTERED_PAGE } else { 1 };
     let mut page = 0;
     loop {
         // Usually the first event is the result. Larger pages pass long runs of deleted events.
-        let count = u64::from(job.consumer.checkpoint_every - job.search.events).max(3_u64.pow(page));
+        let count = u64::from(job.consumer.checkpoint_every - job.search.events)
+            .max((first * 3_u64.pow(page)).min(LARGEST_PAGE));
         let end = read_page(job, settings, connection, count).await?;
         page += 1;
         if page == PAGES || !job.search.needs(Position::at(end.position.unwrap_or(u64::MAX))) {

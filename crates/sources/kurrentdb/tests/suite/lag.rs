@@ -1,5 +1,7 @@
 //! The lag of consumers, over gRPC with TLS. By default, a round takes half a second.
 
+mod applications;
+
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,6 +9,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
+use tidegate_detect::internal::LagNote;
 use tidegate_detect::{Lag, LagReading};
 use tidegate_event::{Cursor, Event, Labels, Signal};
 use tidegate_source::{Intake, Source, SourceError};
@@ -15,11 +18,15 @@ use tidegate_testkit::kurrentdb::streams::Streams;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::server::{Server, text};
 
+const UNMATCHED: &str = "no event has matched its prefixes yet";
+
 struct Setup {
     cluster: Cluster,
     source: KurrentDb,
     intakes: BoxStream<'static, Result<Intake, SourceError>>,
     cursor: Option<Cursor>,
+    /// The last round, by name.
+    readings: Vec<LagReading>,
     _nodes: (Nodes, tempfile::NamedTempFile),
 }
 
@@ -43,7 +50,14 @@ impl Setup {
         let builder = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_ca_file(ca.path());
         let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(pace);
         let source = consumers.into_iter().fold(builder, KurrentDbBuilder::with_consumer).build().unwrap();
-        Self { cluster, intakes: source.open(None).await.unwrap(), source, cursor: None, _nodes: (nodes, ca) }
+        Self {
+            cluster,
+            intakes: source.open(None).await.unwrap(),
+            source,
+            cursor: None,
+            readings: Vec::new(),
+            _nodes: (nodes, ca),
+        }
     }
 
     /// Returns the waiting event of each consumer, or else its state, by name.
@@ -55,13 +69,17 @@ impl Setup {
             self.cursor = intake.cursor.or(self.cursor.take());
             for signal in &intake.signals {
                 if let Signal::Event(Event::Metric(sample)) = signal {
-                    lags.extend(LagReading::from_sample(sample).map(|reading| (reading.name, reading.lag)));
+                    lags.extend(LagReading::from_sample(sample).map(|reading| (reading.name.clone(), reading)));
                 }
             }
         }
-        lags.into_values()
-            .map(|lag| if let Lag::Behind { event, .. } = lag { event.to_string() } else { lag.to_string() })
-            .collect()
+        self.readings = lags.into_values().collect();
+        let describe = |reading: &LagReading| match (&reading.lag, &reading.note) {
+            (Lag::Behind { event, .. }, Some(LagNote::Ignored(_))) => format!("ignores {event}"),
+            (Lag::Behind { event, .. }, _) => event.to_string(),
+            _ => reading.to_string(),
+        };
+        self.readings.iter().map(describe).collect()
     }
 
     async fn expect(&mut self, expected: &[&str]) {
@@ -95,7 +113,7 @@ async fn only_relevant_events_of_the_log_are_lag() {
         streams.append("$projections-totals-result", "Result", "SECRET");
     })
     .await;
-    setup.expect(&["up to date"; 4]).await;
+    setup.expect(&["up to date", "up to date", UNMATCHED, "up to date"]).await;
     assert!(!setup.cluster.streams(|streams| streams.calls.clone()).contains_key(&setup.cluster.leaders()[0]));
     setup.cluster.streams(|streams| {
         streams.append("mail-1", "Sent", "SECRET");
@@ -226,7 +244,7 @@ async fn gauge_of_zero_counts_only_new_events_also_after_a_restart() {
         streams.append("order-1", "Paid", "");
     })
     .await;
-    setup.expect(&["not watched"; 2]).await;
+    setup.expect(&["lag unknown, no checkpoint yet"; 2]).await;
     setup.cluster.streams(|streams| streams.append("order-1", "Sent", ""));
     setup.expect(&["2@order-1"; 2]).await;
     setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
@@ -284,7 +302,7 @@ async fn huge_event_and_hanging_store_hide_nothing() {
         streams.append("order-1", "Scanned", "SECRET  ".repeat(2 << 20));
     })
     .await;
-    setup.expect(&["2@order-1", "2@order-1", "not watched"]).await;
+    setup.expect(&["2@order-1", "2@order-1", "lag unknown, no checkpoint yet"]).await;
 }
 
 #[tokio::test]

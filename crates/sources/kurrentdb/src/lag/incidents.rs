@@ -1,0 +1,66 @@
+//! Finds the consumers that fail together, because they have the same checkpoint store or system projection.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::LagReading;
+use tidegate_detect::internal::{LagIncident, LagNote};
+use tidegate_event::{Name, text};
+
+/// The time for which an incident lasts after the last failure. In a crash loop, the store responds now and then.
+const LASTS: TimeDelta = TimeDelta::minutes(2);
+/// The most consumers that an alert names.
+const NAMED: usize = 20;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Dependency {
+    /// With the index of its first consumer.
+    Store(usize),
+    Projection(Name),
+}
+
+/// The first and the last failure of each dependency.
+#[derive(Default)]
+pub(super) struct Incidents(BTreeMap<Dependency, (DateTime<Utc>, DateTime<Utc>)>);
+
+impl Incidents {
+    /// Adds the incidents to the readings of a round. `stores`: the store of each, and whether that is unavailable.
+    pub(super) fn assign(
+        &mut self,
+        readings: &mut [LagReading],
+        stores: impl Iterator<Item = (usize, bool)>,
+        at: DateTime<Utc>,
+    ) {
+        self.0.retain(|_, (_, last)| (at - *last).abs() <= LASTS);
+        let mut users: BTreeMap<Dependency, Vec<&mut LagReading>> = BTreeMap::new();
+        for (reading, (store, is_unavailable)) in readings.iter_mut().zip(stores) {
+            let (dependency, fails) = match &reading.note {
+                Some(LagNote::Unlinked { projection, .. }) => (Dependency::Projection(projection.clone()), true),
+                _ => (Dependency::Store(store), is_unavailable),
+            };
+            if fails {
+                self.0.entry(dependency.clone()).or_insert((at, at)).1 = at;
+            }
+            users.entry(dependency).or_default().push(reading);
+        }
+        for (dependency, readings) in users {
+            let (Some((since, _)), [first, _, ..]) = (self.0.get(&dependency), &*readings) else { continue };
+            let (name, noun) = match &dependency {
+                Dependency::Store(_) => (&first.name, "checkpoint store"),
+                Dependency::Projection(name) => (name, "projection"),
+            };
+            let incident = LagIncident {
+                id: format!("{noun} {name}@{}", since.timestamp()).into(),
+                text: format!("These consumers use the same {noun}: {}.", list(&readings)).into(),
+            };
+            for reading in readings {
+                reading.incident = Some(incident.clone());
+            }
+        }
+    }
+}
+
+fn list(readings: &[&mut LagReading]) -> String {
+    let names = readings.iter().take(NAMED).map(|one| text::line(&one.name, 80)).collect::<Vec<_>>().join(", ");
+    if readings.len() > NAMED { format!("{names} and {} more", readings.len() - NAMED) } else { names }
+}

@@ -1,0 +1,105 @@
+//! Consumers whose store fails, that ignore events, or whose settings are wrong.
+
+use std::sync::{Arc, Mutex};
+
+use super::*;
+
+#[tokio::test]
+async fn last_known_checkpoint_outlasts_its_store_and_a_restart() {
+    let status = Arc::new(Mutex::new(200));
+    let served = Arc::clone(&status);
+    let metrics = Server::start(move |_| text(*served.lock().unwrap(), "position 1\n")).await;
+    let metric = Checkpoint::metric(tidegate_base::Secret::literal(metrics.url()), "position", Labels::default());
+    let append = |streams: &mut Streams| _ = streams.append("order-1", "Placed", "");
+    let consumers = ["a", "b"].map(|name| Consumer::new(name, "order-1", metric.clone()));
+    let mut setup = Setup::new(consumers, |streams| (0..2).for_each(|_| append(streams))).await;
+    setup.expect(&["up to date"; 2]).await;
+    *status.lock().unwrap() = 503;
+    setup.expect(&["lag unknown, checkpoint unreadable"; 2]).await;
+    setup.cluster.streams(append);
+    setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
+    setup.expect(&["2@order-1"; 2]).await;
+    let [a, b] = &*setup.readings else { panic!("two readings") };
+    assert!(
+        matches!(a.note, Some(LagNote::Unreadable(_))) && a.incident.is_some() && a.incident == b.incident,
+        "{a:?}"
+    );
+    *status.lock().unwrap() = 401;
+    setup.expect(&["not watched"; 2]).await;
+}
+
+#[tokio::test]
+async fn only_types_that_were_passed_and_never_handled_are_ignored() {
+    for later in ["Placed", "Unknown"] {
+        let consumers = [("a", "$all"), ("b", "shop"), ("c", "$all")];
+        let consumers = consumers.map(|(name, stream)| consumer(name, stream).with_max_lag(Duration::from_secs(30)));
+        let mut setup = Setup::new(consumers, |streams| {
+            let login = streams.append("shop", "LoggedIn", "SECRET");
+            streams.save_checkpoint("c", Some(login));
+            let order = streams.append("shop", "Placed", "SECRET");
+            for (name, position) in [("a", order), ("b", 1), ("c", order)] {
+                streams.save_checkpoint(name, Some(position));
+            }
+            streams.append("shop", "LoggedIn", "SECRET");
+            streams.append("shop", "LoggedIn", "SECRET");
+        })
+        .await;
+        let lull = ["ignores 2@shop", "ignores 2@shop", "2@shop"];
+        setup.expect(&lull).await;
+        setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
+        assert_eq!(setup.round().await, lull);
+        setup.cluster.streams(|streams| streams.append("shop", later, "SECRET"));
+        setup.expect(&["4@shop", "4@shop", "2@shop"]).await;
+    }
+}
+
+#[tokio::test]
+async fn types_and_indexes_select_events_and_refusals_affect_no_other_consumer() {
+    let of_log = |name: &str, prefix| {
+        Consumer::new(name, "$all", Checkpoint::stream("checkpoint_a", "position")).with_stream_prefixes([prefix])
+    };
+    let consumers = [
+        consumer("a", "order-1").with_type_prefixes(["Paid"]),
+        of_log("b", "order-").with_type_prefixes(["Paid"]),
+        of_log("c", "$idx-ce-order"),
+        of_log("d", "$idx-et-Paid"),
+        of_log("e", "$idx-all"),
+    ];
+    let refused = (10..30).map(|number| of_log(&number.to_string(), "$idx-user-missing"));
+    let mut setup = Setup::new(refused.chain(consumers), |streams| {
+        streams.save_checkpoint("a", None);
+        for (stream, event_type) in
+            [("orders-1", "PaidOut"), ("bill-1", "Paid"), ("order-1", "Placed"), ("order-1", "Paid")]
+        {
+            streams.append(stream, event_type, "");
+        }
+    })
+    .await;
+    let found = ["1@order-1", "1@order-1", "0@order-1", "0@bill-1", "0@orders-1"];
+    setup.expect(&[&["not watched"; 20][..], &found].concat()).await;
+}
+
+#[tokio::test]
+async fn probe_shows_each_checkpoint_and_the_settings_that_do_not_fit() {
+    let consumers =
+        [consumer("a", "$all"), consumer("b", "$all").with_stream_prefixes(["order-"]), consumer("c", "Order-1")];
+    let mut position = 0;
+    let mut setup = Setup::new(consumers, |streams| {
+        position = streams.append("Order-1", "Placed", "SECRET");
+        for name in ["a", "b", "c"] {
+            streams.save_checkpoint(name, Some(position));
+        }
+        streams.append("Order-1", "Paid", "SECRET");
+    })
+    .await;
+    setup.expect(&["1@Order-1", UNMATCHED, "checkpoint beyond the end"]).await;
+    let probe = setup.source.inspect().await;
+    let first = format!("consumer a: checkpoint {position} at 0@Order-1 (Placed); next event 1@Order-1 (Paid); ");
+    assert!(probe.found[0].starts_with(&first), "{probe:?}");
+    assert!(
+        matches!(&*probe.warnings, [b, c] if b.contains("`order-`") && c.contains("Order-1 ends at 1")),
+        "{probe:?}"
+    );
+    setup.cluster.streams(|streams| ["$all", "Order-1"].map(|stream| streams.set_readable(stream, false)));
+    assert_eq!(setup.source.inspect().await.failures.concat().matches("python3").count(), 1);
+}
