@@ -108,7 +108,7 @@ impl<'a> Routing<'a> {
 }
 
 impl Class<'_> {
-    /// Returns whether its cluster and source labels leave a chance that `matchers` match one of its issues.
+    /// Returns whether `matchers` accept its cluster and source labels.
     fn allows(&self, matchers: &Matchers) -> bool {
         matchers.as_slice().iter().all(|one| self.labels.value(one.name()).is_none_or(|value| one.matches(value)))
     }

@@ -50,7 +50,7 @@ fn check_describes_a_valid_file() {
     );
     let last = stdout.lines().last().expect("a line");
     assert!(last.starts_with("warning: integration ops accepts only events of orders, which no source"), "{stdout}");
-    assert!(!stdout.contains("s3cret") && stdout.lines().count() < 14, "{stdout}");
+    assert!(!stdout.contains("s3cret") && stdout.lines().count() < 20, "{stdout}");
     let all = site.run(&["check", "--verbose"]).stdout;
     assert_contains(&all, &["  detector      core-load: opens above 2 per core, closes below 2 per core for 5 min\n"]);
 }

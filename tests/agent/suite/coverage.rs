@@ -1,6 +1,6 @@
 //! The coverage in the commands, the page, the API and the metrics.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tidegate_testkit::kurrentdb::Cluster;
 
@@ -56,7 +56,7 @@ async fn assert_outputs_agree(source: &str, reason: &str, phases: &[bool], set_f
     for &is_failing in phases {
         set_failing(&site, is_failing);
         let label = if is_failing { "tested: degraded" } else { "tested: working" };
-        let began = Instant::now();
+        let began = tokio::time::Instant::now();
         loop {
             let status = site.succeed(&["status"]);
             let is_shown = status.contains(label) && (!is_failing || status.contains(reason));

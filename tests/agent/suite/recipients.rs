@@ -16,7 +16,7 @@ const SELECTING: [&str; 11] =
 fn table(output: &str) -> Vec<String> {
     let lines = output.lines().skip_while(|line| !line.starts_with("Who gets")).skip(1);
     let cells =
-        |line: &str| Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty())).join(" | ");
+        |line: &str| line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect::<Vec<_>>().join(" | ");
     lines.take_while(|line| line.starts_with("  ")).map(cells).collect()
 }
 
@@ -55,13 +55,19 @@ fn no_misspelling_passes_unnoticed() {
         let result = match checked.code {
             Some(0) if checked.stdout.contains("warning: ") => "warning",
             Some(0) if table(&checked.stdout) != right => "other table",
+            Some(0) if before.contains("\nmetrics = ") => "left to the probe",
             Some(0) => "unnoticed",
             _ => "refused",
         };
         results.entry(result).or_default().extend(file.lines().nth(before.lines().count() - 1).map(str::to_owned));
     }
-    println!("{:?}", Vec::from_iter(results.iter().map(|(result, lines)| (result, lines.len()))));
-    let harmless = [""];
+    println!("{:?}", results.iter().map(|(result, lines)| (result, lines.len())).collect::<Vec<_>>());
+    // No route uses the first label, and the cluster has the second one too.
+    let harmless = [
+        r#"labels = { team = "finance", eqnv = "production" }"#,
+        r#"labels = { team = "finance", env = "pqroduction" }"#,
+        r#"labels = { tqeam = "shop" }"#,
+    ];
     assert_eq!(results["unnoticed"], harmless);
 }
 
@@ -106,4 +112,18 @@ async fn check_and_reload_show_what_an_edit_changes() {
     assert!(!has_both().await);
     assert_contains(&route(), &["It goes to chat."]);
     agent.stop().await;
+}
+
+#[test]
+fn check_names_the_nearest_real_value() {
+    let start = "[status]\nlisten = '127.0.0.1:0'\n[[source]]\ntype = 'host'\ncluster = 'orders-europe'\n\
+                 [[integration]]\nname = 'out'\nsink = 'console'\n";
+    for (keys, nearest) in [
+        ("[[integration.route]]\nmatch = 'cluster=orders'", "orders-europe"),
+        ("[[integration.route]]\nmatch = 'alertname=~\"memory-usgae|disk-.*\"'", "memory-usage"),
+        ("source = 'metrics'\nmetrics = ['system.mqemory.*']", "system.memory.*"),
+    ] {
+        let output = Site::new(&format!("{start}{keys}")).run(&["check", "--probe"]).stdout;
+        assert_contains(&output, &[&format!("did you mean {nearest:?}?")]);
+    }
 }

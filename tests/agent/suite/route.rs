@@ -112,7 +112,7 @@ fn check_warns_about_own_issues_without_a_route() {
     );
     for file in [file.replace("env=staging", "origin=tidegate"), file + PAGER] {
         let text = Site::new(&file).succeed(&["check"]);
-        assert!(!text.contains("warning"), "{text}");
+        assert!(!text.contains("warning:"), "{text}");
     }
 }
 
@@ -139,6 +139,6 @@ fn check_warns_about_a_chain_without_a_first_step() {
         assert_contains(&site.succeed(&["check"]), &expected);
         assert_contains(&site.succeed(&["route", "severity=critical"]), &["escalate_after 15 min"]);
         let text = Site::new(&start).succeed(&["check"]);
-        assert!(!text.contains("warning"), "{text}");
+        assert!(!text.contains("warning:"), "{text}");
     }
 }

@@ -48,7 +48,7 @@ pub(crate) fn describe(
     let kind = catalog.kind(issue.key.kind()).filter(|_| issue.key.origin() == Origin::Own);
     let extra = kind.iter().flat_map(|kind| kind.labels.iter()).chain(issue.key.extra_labels().iter());
     let extra = extra.map(|(name, value)| (name.clone(), value.clone())).collect();
-    issue.key = catalog.labels.apply(issue.key.with_extra_labels(extra));
+    issue.key = catalog.labels.apply(with_node(issue.key, catalog).with_extra_labels(extra));
     let mut text = routes(&issue, integrations, holds);
     let Some(possible) = kind.map(|kind| kind.severities_of(&issue.key.label_view(None))) else { return text };
     // Writing to a String cannot fail.
@@ -59,12 +59,22 @@ pub(crate) fn describe(
     } else {
         writeln!(
             text,
-            "With this configuration, its severity is {}, and never {}.",
-            severities(possible),
-            issue.severity
+            "This alert's severity is always {}; run the command again with that `severity`.",
+            severities(possible)
         )
     };
     text
+}
+
+/// Adds the first node on which a built-in alert can open, if it always has one. A node can have its own source labels.
+fn with_node(key: IssueKey, catalog: &Catalog) -> IssueKey {
+    let own = key.resource();
+    let kind = catalog.kinds.iter().position(|kind| kind.name == *key.kind());
+    let Some(kind) = kind.filter(|_| key.origin() == Origin::Own && own.node.is_none()) else { return key };
+    let first =
+        catalog.places.iter().find(|place| place.resource.cluster == own.cluster && place.kinds.contains(&kind));
+    let node = first.and_then(|place| place.resource.node.clone()).filter(|node| &**node != "*");
+    IssueKey::new(key.kind().clone(), Resource { node, ..own.clone() })
 }
 
 fn routes(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {

@@ -1,4 +1,4 @@
-//! The recipients of the built-in alerts, and the warnings about alerts and selectors that miss each other.
+//! The recipients of the built-in alerts, and the warnings about unrouted alerts and unused selectors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -56,7 +56,7 @@ impl<'a> RoutingReport<'a> {
         // A wrong cluster is the likely cause of lost issues, and has its warning already.
         if self.detects() && !unmatched.iter().any(|one| one.is_empty_scope) {
             text += &self.lost();
-            text += &chains::warnings(plan, &Vec::from_iter(self.routing.distinct_resources()));
+            text += &chains::warnings(plan, &self.routing.distinct_resources().collect::<Vec<_>>());
         }
         // An imported file keeps the past intervals of Alertmanager.
         let now = SystemClock::new().now();

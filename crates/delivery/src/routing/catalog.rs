@@ -7,7 +7,7 @@ use tidegate_event::{IssueKey, Labels, Name, Resource, Severity};
 
 use crate::{InhibitRule, Selector};
 
-/// The values that a probe has found for the labels that only a server knows, such as `subscription`.
+/// The values that a probe has found for the labels that only a server has, such as `subscription`.
 pub type FoundNames = BTreeMap<&'static str, BTreeSet<Name>>;
 
 /// The kinds of issue of a configuration, and the places where each can open.

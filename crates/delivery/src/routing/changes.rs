@@ -33,6 +33,10 @@ impl Table {
         let mut lines: Vec<String> =
             by_cluster(all).map(|(clusters, line)| format!("{}: {line}", names(clusters))).collect();
         lines.sort_by_key(|line| line.contains(GAIN));
+        lines.extend(self.holds.difference(&before.holds).map(|hold| format!("new {hold}")));
+        lines.extend(before.holds.difference(&self.holds).map(|hold| format!("removed {hold}")));
+        lines.extend(self.notes.difference(&before.notes).map(|note| format!("now: {note}")));
+        lines.extend(before.notes.difference(&self.notes).map(|note| format!("before: {note}")));
         let hidden = lines.drain(lines.len().min(LINES)..).count();
         lines.extend((hidden > 0).then(|| format!("and {hidden} more")));
         lines
@@ -57,6 +61,13 @@ fn compare(old: &Row, new: &Row) -> Vec<String> {
         format!("{GAIN} {target}{}", if target.after.is_zero() { " at once".to_owned() } else { target.delay() })
     };
     lines.extend(only_in(new, old, Target::eq, gain));
+    for (subject, outcome) in new.entries.iter().filter(|(_, outcome)| !outcome.targets.is_empty()) {
+        if old.outcome(subject).is_some_and(|old| !old.targets.keys().eq(outcome.targets.keys())) {
+            let severities: Vec<_> = outcome.targets.keys().map(|severity| severity.as_str()).collect();
+            let alerts = alerts(&BTreeSet::new(), &[&*subject.kind].into(), &subject.only, NAMES);
+            lines.push(format!("{alerts} now have the severity {}", severities.join(" or ")));
+        }
+    }
     lines
 }
 
@@ -95,7 +106,9 @@ fn only_in(
             if affected.len() == count {
                 whole.entry(effect(target)).or_default().insert(severity);
             } else {
-                affected.into_iter().for_each(|subject| lines.add(effect(target), subject, severity));
+                for subject in affected {
+                    lines.add(effect(target), subject, severity);
+                }
             }
         }
     }

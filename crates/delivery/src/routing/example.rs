@@ -46,7 +46,7 @@ impl Example<'_> {
         self.labels.value(name).map_or("", |value| value)
     }
 
-    /// Returns whether a real issue can have another value for a label, because only a server knows the names.
+    /// Returns whether a real issue can have another value for a label, because only a server has the names.
     pub(super) fn is_open(&self, name: &str) -> bool {
         match name {
             "cluster" => self.place.unknown.cluster,

@@ -18,6 +18,8 @@ pub struct Table {
     pub(super) rows: Vec<Row>,
     /// The alerts that it cannot predict.
     pub(super) notes: BTreeSet<String>,
+    /// The scheduled mutes and the inhibitions, which hold alerts only at times.
+    pub(super) holds: BTreeSet<String>,
 }
 
 /// The owner of some issues.

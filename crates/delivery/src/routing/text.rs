@@ -66,17 +66,25 @@ impl Table {
             }
         }
         let hidden = rows.len().saturating_sub(limit(LINES)) + exceptions.len().saturating_sub(limit(LINES));
-        let rows = by_cluster(rows).take(limit(LINES));
+        let mut rows: Vec<_> = by_cluster(rows).collect();
+        if rows.len() > limit(LINES) {
+            // The rows with the fewest recipients must stay visible.
+            rows.sort_by_key(|(_, cells)| {
+                cells.first().map(|critical| (*critical != Target::list(&[]), critical.matches([',', ';']).count()))
+            });
+        }
+        let rows = rows.into_iter().take(limit(LINES));
         let exceptions = by_cluster(exceptions).take(limit(LINES));
         let exceptions =
             exceptions.map(|(clusters, line)| format!("{}: {line}", first_names(clusters, limit(CLUSTERS))));
-        let more = (hidden > 0).then(|| format!("`check --verbose` lists the other rows and exceptions: {hidden}."));
+        let more = (hidden > 0).then(|| format!("Use `check --verbose` to list {hidden} more."));
+        let holds = (!self.holds.is_empty()).then(|| "Scheduled mutes and inhibitions are not included.".to_owned());
         Overview {
             header: std::iter::once("cluster".to_owned()).chain(columns.iter().map(Severity::to_string)).collect(),
             rows: rows
                 .map(|(clusters, cells)| std::iter::once(first_names(clusters, limit(CLUSTERS))).chain(cells).collect())
                 .collect(),
-            exceptions: exceptions.chain(more).chain(self.notes.iter().cloned()).collect(),
+            exceptions: exceptions.chain(more).chain(self.notes.iter().cloned()).chain(holds).collect(),
         }
     }
 }

@@ -32,7 +32,7 @@ fn nearest_name<'a>(found: &str, known: impl Iterator<Item = &'a str> + Clone) -
 }
 
 impl Routing<'_> {
-    /// Returns the selectors that can match nothing. Names that only a server knows are checked if they were `found`.
+    /// Returns the selectors that can match nothing. Names that only a server has are checked if they were `found`.
     pub fn unmatched(&self, found: &FoundNames) -> Vec<Unmatched> {
         let search = Search::new(self, found);
         let mut all = Vec::new();

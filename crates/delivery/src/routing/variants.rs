@@ -1,9 +1,9 @@
-//! The issues that a selector names although only a server knows them, such as one subscription.
+//! The issues that a selector names although the configuration does not list them, such as one subscription.
 
 use tidegate_event::Labels;
 
 use super::example::Example;
-use crate::{Matcher, Matchers};
+use crate::{Matcher, Matchers, Operator};
 
 /// The most variants for one list of matchers.
 const MAX_VARIANTS: usize = 50;
@@ -26,6 +26,19 @@ pub(super) fn listed_names(matcher: &Matcher) -> Option<Vec<&str>> {
     list.chars().all(is_plain).then(|| list.split('|').collect())
 }
 
+/// Splits a regular expression such as `a|b-.*`. Any other matcher stays whole.
+pub(super) fn alternatives(matcher: &Matcher) -> Vec<Matcher> {
+    let text = matcher.value().trim_start_matches('^').trim_end_matches('$');
+    let list = text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).unwrap_or(text);
+    let is_list = matcher.operator() == Operator::Matches && list.contains('|') && !list.contains('(');
+    let parts = || {
+        list.split('|')
+            .map(|part| Matcher::new(matcher.name(), Operator::Matches, part).ok())
+            .collect::<Option<Vec<_>>>()
+    };
+    is_list.then(parts).flatten().unwrap_or_else(|| vec![matcher.clone()])
+}
+
 /// Returns the variants of an example that `matchers` distinguish. `is_new`: whether a matcher is about unknown names.
 ///
 /// # Errors
@@ -42,7 +55,11 @@ pub(super) fn variants<'m>(
     }
     let mut variants = vec![Variant::default()];
     for matcher in matchers.as_slice().iter().filter(is_open) {
-        let values = values(matcher).ok_or(matcher)?;
+        let named = Matcher::new(matcher.name(), Operator::Matches, matcher.value())
+            .ok()
+            .filter(|_| matcher.operator().is_regex());
+        let values: Option<Vec<_>> = alternatives(named.as_ref().unwrap_or(matcher)).iter().map(values).collect();
+        let values = values.ok_or(matcher)?.concat();
         let extended = variants
             .iter()
             .flat_map(|variant| values.iter().map(|(value, text)| variant.with(matcher.name(), value, text)));

@@ -29,7 +29,7 @@ impl Engine {
                 drop(reply.send(result));
             }
             Request::Configure(integrations, reply) => {
-                let result = self.configure(integrations).await;
+                let result = Box::pin(self.configure(integrations)).await;
                 self.update_listeners();
                 self.update_demand();
                 drop(reply.send(result));

@@ -189,7 +189,7 @@ impl IssueHistory {
         let continued_as = continued.map(|(_, open)| *open);
         let issue = Issue::new(event, current, &current.recipients(), &stored, guide);
         let groups = GroupAttempts::read(records, &issue).await?;
-        Ok(Some(Self { attempts, story, reopened_as, continued_as, worst, groups, ..Self::new(issue) }))
+        Ok(Some(Self { attempts, story, reopened_as, worst, continued_as, groups, ..Self::new(issue) }))
     }
 }
 

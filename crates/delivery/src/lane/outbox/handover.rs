@@ -55,7 +55,7 @@ impl Outbox {
         let episode = entry.episode_or_new(sent.stamp().episode);
         let Delivered { attempts, earlier_attempts, agent, .. } = episode.delivered;
         let earlier_attempts = Some(attempts.wrapping_add(earlier_attempts.unwrap_or(0)));
-        episode.delivered = Delivered { earlier_attempts, agent, ..Delivered::default() };
+        episode.delivered = Delivered { agent, earlier_attempts, ..Delivered::default() };
         episode.rejected_at = None;
         let latest = episode.pending.take().unwrap_or(sent).event;
         episode.pending = Some(Waiting::new(Arc::clone(&latest), 0));

@@ -25,11 +25,23 @@ type Sample<'a> = (&'a Integration, &'a PossibleKind, &'a Labels, Severity);
 impl<'a> Routing<'a> {
     /// Returns the recipients of all issues in the catalog.
     pub fn table(&self) -> Table {
+        // A template that fails for an example must not log a warning about an issue that does not exist.
+        tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), || self.compute())
+    }
+
+    fn holds(&self) -> BTreeSet<String> {
+        let scheduled = self.windows.iter().filter(|window| !window.schedule().is_permanent());
+        let mutes = scheduled.map(|window| format!("mute of {}: {}", window.matcher(), window.schedule()));
+        let rules = self.catalog.inhibit_rules.iter().filter(|rule| rule.own_issues);
+        mutes.chain(rules.map(|rule| format!("inhibition of {} by {}", rule.target, rule.source))).collect()
+    }
+
+    fn compute(&self) -> Table {
         let mut notes = BTreeSet::new();
         if self.catalog.accepts_alerts {
             notes.insert("Prometheus alerts are not listed, because their labels are unknown.".to_owned());
         }
-        let (values, conditions) = (self.catalog.values(), Vec::from_iter(self.conditions()));
+        let (values, conditions) = (self.catalog.values(), self.conditions().collect::<Vec<_>>());
         let mut results: Vec<Entries> = Vec::new();
         let mut clusters: BTreeMap<Cluster, Vec<(usize, &Place)>> = BTreeMap::new();
         for class in &self.classes {
@@ -48,7 +60,7 @@ impl<'a> Routing<'a> {
                     .push((result, place));
             }
         }
-        Table { rows: rows(clusters, &results), notes }
+        Table { rows: rows(clusters, &results), notes, holds: self.holds() }
     }
 
     /// `values`: the configured values of each label.
@@ -80,6 +92,14 @@ impl<'a> Routing<'a> {
                     Ok(found) => all.extend(found.into_iter().map(|variant| (variant.text.clone(), variant))),
                     Err(matcher) => _ = notes.insert(format!("The recipients also depend on {matcher}.")),
                 }
+            }
+            let names: BTreeSet<_> =
+                all.values().flat_map(|variant| variant.names.iter()).map(|(name, _)| name).collect();
+            if names.len() > 1 {
+                notes.insert(format!(
+                    "Combinations of these labels can have other recipients: {}.",
+                    crate::routing::names(names)
+                ));
             }
             issues.extend(all.into_values().map(|variant| (example.kind, variant)));
         }
@@ -120,8 +140,10 @@ impl<'a> Routing<'a> {
     fn evaluate(&self, trial: &Trial<'_>, place: &Place) -> Entries {
         let mut entries = Entries::new();
         for (kind, variant) in &trial.issues {
-            let outcome = self.outcome(&self.catalog.example(kind, place, &variant.names), &trial.integrations);
+            let mut outcome = self.outcome(&self.catalog.example(kind, place, &variant.names), &trial.integrations);
             let of_kind = entries.iter().rfind(|(subject, _)| subject.only.is_empty()).map(|(_, outcome)| outcome);
+            // A node that only a selector names may be a typo, so it does not make the kind count as routed.
+            outcome.is_lost |= variant.names.value("instance").is_some() && of_kind.is_some_and(|kind| kind.is_lost);
             if variant.text.is_empty() || of_kind != Some(&outcome) {
                 entries.push((Subject { kind: kind.name.clone(), only: variant.text.clone() }, outcome));
             }
@@ -168,7 +190,9 @@ fn rows(clusters: BTreeMap<Cluster, Vec<(usize, &Place)>>, results: &[Entries]) 
 fn merge<'a>(places: impl Iterator<Item = (&'a Entries, &'a Place)>) -> (Entries, bool) {
     let mut all: BTreeMap<&Subject, Vec<(&Outcome, &Place)>> = BTreeMap::new();
     for (entries, place) in places {
-        entries.iter().for_each(|(subject, outcome)| all.entry(subject).or_default().push((outcome, place)));
+        for (subject, outcome) in entries {
+            all.entry(subject).or_default().push((outcome, place));
+        }
     }
     let (mut entries, mut names_nodes) = (BTreeMap::new(), false);
     for (subject, outcomes) in &all {

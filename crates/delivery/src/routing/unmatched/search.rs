@@ -4,11 +4,11 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::internal::{BASE_LABELS, is_same_node};
-use tidegate_event::{Name, Severity, text};
+use tidegate_event::{Name, Severity};
 
 use super::nearest_name;
 use crate::routing::example::Example;
-use crate::routing::variants::listed_names;
+use crate::routing::variants::{alternatives, listed_names};
 use crate::routing::{Class, FoundNames, PossibleKind, Routing, names};
 use crate::{Integration, Matcher, Matchers, Operator, Route, Selector};
 
@@ -87,7 +87,9 @@ impl<'a> Search<'a> {
         let is_possible = |one: &Matcher| match one.name() {
             "severity" | "origin" => self.known(one.name()).any(|value| one.matches(value)),
             name if BASE_LABELS.contains(&name) => {
-                let is_typo = |value: &str| text::nearest(value, self.known(name)).is_some_and(|near| near != value);
+                let is_typo = |value: &str| {
+                    nearest_name(value, self.known(name)).is_some_and(|near| near != value || name == "alertname")
+                };
                 one.operator().is_negated() || !listed_names(one).into_iter().flatten().any(is_typo)
             }
             _ => one.matches(""),
@@ -109,14 +111,24 @@ impl<'a> Search<'a> {
 
     /// Returns why a filter, or one of the names that it lists, matches no issue.
     pub(super) fn problem(&self, filter: &Filter<'_>) -> Option<String> {
-        let typo = filter.matchers().iter().find_map(|matcher| self.unknown_name(matcher));
+        // An unused exclusion is harmless.
+        let typo = filter
+            .matchers()
+            .iter()
+            .filter(|one| !one.matches(""))
+            .flat_map(alternatives)
+            .find_map(|one| self.unknown_name(&one));
         if self.candidates(filter).next().is_some() {
             return typo.map(|typo| format!("lists a name that matches nothing: {typo}"));
         }
         let is_excluded = self.candidates(&Filter::new(filter.selector)).next().is_some();
+        let without_except = Selector::new(filter.selector.matchers.clone());
         let reason = typo.unwrap_or_else(|| match filter.kind {
             Some(kind) => format!("no issue of {kind} can have these labels"),
             None if is_excluded => "`cluster_ids` or `min_severity` excludes all such issues".to_owned(),
+            None if self.candidates(&Filter::new(&without_except)).next().is_some() => {
+                "`except` excludes all such issues".to_owned()
+            }
             None => "the configured sources and detectors open no such issue".to_owned(),
         });
         Some(format!("matches nothing: {reason}"))
@@ -161,9 +173,9 @@ impl<'a> Search<'a> {
         Some(format!("no issue has the label `{name}`{}", hint.unwrap_or_default()))
     }
 
-    /// Describes the label or the first value of a matcher that no issue has. An unused exclusion is harmless.
+    /// Describes the label or the first value of a matcher that no issue has.
     fn unknown_name(&self, matcher: &Matcher) -> Option<String> {
-        let name = Some(matcher.name()).filter(|_| !matcher.matches(""))?;
+        let name = matcher.name();
         if let Some(reason) = self.missing_label(name) {
             return Some(reason);
         }

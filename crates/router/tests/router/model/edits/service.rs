@@ -49,7 +49,7 @@ pub(super) struct Accounts {
     /// By team and ID.
     open: BTreeMap<(usize, String), Message>,
     /// The present account of each team.
-    accounts: [u8; 2],
+    owners: [u8; 2],
     /// The nodes that were ever in the scope of a team's account and key.
     scopes: BTreeSet<(usize, u8, u8, &'static str)>,
 }
@@ -143,7 +143,7 @@ fn listed(issue: &IssueEvent) -> BTreeMap<&'static str, Severity> {
 impl TeamSink {
     pub(super) fn new(index: usize, team: Team, service: &Service) -> Self {
         let mut accounts = service.lock();
-        if std::mem::replace(&mut accounts.accounts[index], team.account) != team.account {
+        if std::mem::replace(&mut accounts.owners[index], team.account) != team.account {
             // Nobody has a key for them any more.
             accounts.open.retain(|(owner, _), _| *owner != index);
         }
