@@ -208,7 +208,12 @@ impl Pipeline {
 
     /// Like [`mark_all`](Self::mark_all), without the clusters of other integrations. Each issue costs time for all of them.
     pub fn mark_for(&mut self, state: &RecipientState, lane: &AlertLane, ledger: &Ledger) {
-        self.marked.extend(ledger.open().filter(|issue| state.concerns(issue, lane)).map(|issue| issue.key.clone()));
+        // An issue that has left its scope must lose its time of arrival.
+        let concerns = |issue: &&IssueEvent| {
+            state.concerns(issue, lane)
+                || arrivals::find(self.chains.arrivals(&issue.key), lane.outbox.integration()).is_some()
+        };
+        self.marked.extend(ledger.open().filter(concerns).map(|issue| issue.key.clone()));
     }
 
     /// Returns the holds in effect.

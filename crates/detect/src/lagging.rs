@@ -68,7 +68,12 @@ impl ConsumerLaggingBuilder {
         let former = consumer.state.reported.map(|(problem, _)| problem);
         let is_open = consumer.is_open();
         consumer.state.pending = None;
-        let problem = match consumer.state.assess(&reading, at) {
+        let verdict = match consumer.state.assess(&reading, at) {
+            // The page must end with the outage. The next reading opens the warning again.
+            Verdict::Confirmed(Problem::Ignoring) if former == Some(Problem::Unreadable) => Verdict::Healthy,
+            verdict => verdict,
+        };
+        let problem = match verdict {
             Verdict::Healthy => {
                 consumer.close();
                 consumer.state.reported = None;

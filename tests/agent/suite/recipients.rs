@@ -85,15 +85,11 @@ fn equal_clusters_share_a_row() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_and_reload_show_what_an_edit_changes() {
-    let file = |env| {
-        format!(
-            "[status]\nlisten = '127.0.0.1:0'\n[[source]]\ntype = 'host'\ncluster = 'orders'\nlabels = {{ env = '{env}' }}\n\
+    let file = "[status]\nlisten = '127.0.0.1:0'\n[[source]]\ntype = 'host'\ncluster = 'orders'\nlabels = { env = 'prod' }\n\
              [[integration]]\nname = 'chat'\nsink = 'console'\n\
              [[integration]]\nname = 'pager'\nsink = 'console'\nmin_severity = 'critical'\n\
-             [[integration.route]]\nmatch = 'env=prod'\n"
-        )
-    };
-    let site = Site::new(&file("prod"));
+             [[integration.route]]\nmatch = 'env=prod'\n";
+    let site = Site::new(file);
     let agent = site.start();
     agent.wait_until_started().await;
     let has_both = async || get(&agent.address(), "/integrations").await.body.contains("chat, pager");
@@ -102,7 +98,8 @@ async fn check_and_reload_show_what_an_edit_changes() {
     assert!(has_both().await && !site.succeed(&["check"]).contains("Compared with"));
     assert_contains(&route(), &["It goes to chat, pager."]);
 
-    site.write("tidegate.toml", file("production"));
+    let text = std::fs::read_to_string(site.path("tidegate.toml")).expect("the file");
+    site.write("tidegate.toml", text.replace("'prod'", "'production'"));
     for command in ["check", "reload"] {
         assert_contains(
             &site.succeed(&[command]),

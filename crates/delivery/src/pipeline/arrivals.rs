@@ -62,5 +62,9 @@ pub(super) fn update(
 
 /// Returns when an edit has routed the issue to an integration.
 pub(super) fn time_of(arrivals: &[Arrival], integration: &Name) -> Option<DateTime<Utc>> {
-    arrivals.iter().find(|arrival| arrival.recipient.integration == *integration)?.at
+    find(arrivals, integration)?.at
+}
+
+pub(super) fn find<'a>(arrivals: &'a [Arrival], integration: &str) -> Option<&'a Arrival> {
+    arrivals.iter().find(|arrival| *arrival.recipient.integration == *integration)
 }

@@ -22,7 +22,8 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
             Severity::Error,
             format!("has an unreadable checkpoint and may be {age} behind"),
             "Check that the consumer's service and its checkpoint store are running, and that tidegate can reach the store. \
-             If the service keeps restarting, search its log for an error about that event.",
+             If the service keeps restarting, search its log for an error about that event. A checkpoint metric must be set when \
+             the service starts.",
         ),
         Problem::Unsaved => (
             Severity::Warning,
@@ -38,7 +39,7 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
         ),
         Problem::Unlinked => (
             Severity::Error,
-            format!("gets no new events, because {} does not run", projection(reading)),
+            format!("gets no new events, because {} is not advancing", projection(reading)),
             "Check the projection in KurrentDB's admin UI. Enable it if it is stopped, or disable and enable it if it hangs. \
              Do not reset it, because its consumers would then receive all events again.",
         ),
@@ -109,7 +110,7 @@ fn cause(problem: Problem, reading: &LagReading) -> String {
                     );
                 }
                 (Some(LagNote::Ignored(name)), ..) => format!(
-                    "The checkpoint has passed the waiting event types before, such as {name}, and was never seen to stop at one"
+                    "The checkpoint has passed the waiting event types before, such as {name}, and tidegate has never seen it stop at one"
                 ),
                 (_, Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
                 (_, Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
@@ -129,6 +130,8 @@ pub(super) fn resolution(problem: Option<Problem>, reading: &LagReading) -> Stri
     if problem == Some(Problem::Ahead) {
         let stream = &reading.stream;
         format!("The checkpoint is within {stream} again. Unless someone reset it, the consumer has skipped events.")
+    } else if reading.note.is_some() && problem == Some(Problem::Unreadable) {
+        format!("The checkpoint is readable again ({reading}).")
     } else if reading.note.is_some() {
         format!("No event is overdue ({reading}).")
     } else {

@@ -146,11 +146,11 @@ impl fmt::Display for LagReading {
         match &self.note {
             None => write!(f, "{lag}"),
             Some(LagNote::Unreadable(_)) => f.write_str("lag unknown, checkpoint unreadable"),
-            Some(LagNote::Unsaved(_)) => f.write_str("lag unknown, no checkpoint yet"),
+            Some(LagNote::Unsaved(_)) => f.write_str("lag unknown, checkpoint never read"),
             Some(LagNote::Ignored(_)) => write!(f, "{lag}, or ignoring these events"),
-            Some(LagNote::Unmatched) => f.write_str("no event has matched its prefixes yet"),
+            Some(LagNote::Unmatched) => f.write_str("no event is known to match its prefixes"),
             Some(LagNote::CatchingUp) => write!(f, "{lag}, catching up"),
-            Some(LagNote::Unlinked { projection, .. }) => write!(f, "lag unknown, {projection} does not run"),
+            Some(LagNote::Unlinked { projection, .. }) => write!(f, "lag unknown, {projection} is not advancing"),
         }
     }
 }

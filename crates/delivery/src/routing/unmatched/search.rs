@@ -90,7 +90,7 @@ impl<'a> Search<'a> {
                 let is_typo = |value: &str| {
                     nearest_name(value, self.known(name)).is_some_and(|near| near != value || name == "alertname")
                 };
-                one.operator().is_negated() || !listed_names(one).into_iter().flatten().any(is_typo)
+                one.operator().is_negated() || !alternatives(one).iter().filter_map(listed_names).flatten().any(is_typo)
             }
             _ => one.matches(""),
         };

@@ -169,3 +169,10 @@ fn member_below_min_severity_stays_behind_when_its_group_moves() {
     let (file, steps) = schedule(1_460);
     assert_eq!(run(&file, &steps).err(), None);
 }
+
+#[test]
+fn new_owner_does_not_inherit_the_time_of_an_escalation() {
+    for (file, steps) in [1_829, 2_819].map(schedule) {
+        assert_eq!(run(&file, &steps).err(), None);
+    }
+}

@@ -193,7 +193,7 @@ impl LagPoller {
         let (cluster, settings) = (&self.inner.cluster, &self.inner.lag);
         let mut readings: Vec<_> = self.all().map(|(consumer, watched)| watched.reading(consumer)).collect();
         let stores =
-            settings.first_of_store.iter().copied().zip(self.consumers.iter().map(Watched::is_store_unavailable));
+            settings.first_of_store.iter().copied().zip(self.consumers.iter().map(|watched| watched.stale.as_ref()));
         self.incidents.assign(&mut readings, stores, at);
         let mut signals = Vec::new();
         for ((watched, (consumer, _)), reading) in self.consumers.iter().zip(&settings.consumers).zip(readings) {

@@ -9,6 +9,7 @@ use tidegate_source::Inspection;
 
 use super::Consumer;
 use super::failure::{Failure, StoreFailure, grant};
+use super::links::projection_of;
 use super::lookup::Lookup;
 use super::search::address;
 use super::watched::Watched;
@@ -63,12 +64,18 @@ pub(super) async fn describe(
         Lag::Unreadable | Lag::Outage => return,
         _ => {}
     }
-    let waiting = watched.search.skipped.as_ref().or(watched.search.found.as_ref());
+    let waiting = watched.search.found.as_ref().or(watched.search.skipped.as_ref());
     let next = match waiting {
         Some(event) => format!("next event {} ({})", event.address, event.event_type),
         None => "no waiting event found".to_owned(),
     };
-    let reading = watched.reading(consumer);
+    // The probe may not have read the status of the projections.
+    let reading = match (watched.reading(consumer), projection_of(stream)) {
+        (reading, Some(projection)) if reading.note.is_none() => {
+            format!("{reading}, provided that {projection} is running")
+        }
+        (reading, _) => reading.to_string(),
+    };
     let Some(checkpoint) = watched.valid_checkpoint() else {
         return inspection.found.push(format!("consumer {name}: no checkpoint; {next}; {reading}"));
     };

@@ -110,7 +110,8 @@ fn passes_import(first: Point, last: Point) -> Option<bool> {
     let written = read + last.backlog? as f64 - first.backlog? as f64;
     let written_in = time - (last.lag - first.lag);
     let is_import = read * time > IMPORT_SPEED * written * written_in && time > IMPORT_SPEED * written_in;
-    Some(is_import && last.backlog? as f64 * time <= REASONABLE_WAIT * read)
+    // Checkpoints add about as many bytes as it reads. Much more than that is new work.
+    Some(is_import && written <= 2.0 * read && last.backlog? as f64 * time <= REASONABLE_WAIT * read)
 }
 
 /// Extrapolates two measurements; `None` unless they show a gain.
@@ -150,6 +151,7 @@ mod tests {
     #[test]
     fn import_is_a_gain_although_checkpoints_extend_the_log() {
         assert_eq!(gain(|t| (t * 100, 3_600 + t, 300_000 + t * 5)), Some(Gain { done_in: None }));
+        assert_eq!(gain(|t| (t * 100, 3_600 + t, 300_000 + t * 300)), None, "too slow for the new events");
     }
 
     #[test]

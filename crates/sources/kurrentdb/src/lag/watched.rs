@@ -125,10 +125,6 @@ impl Watched {
         })
     }
 
-    pub(super) fn is_store_unavailable(&self) -> bool {
-        matches!(self.stale, Some(StoreFailure::Unavailable(_)))
-    }
-
     pub(super) fn reading(&self, consumer: &Consumer) -> LagReading {
         let mut reading =
             LagReading::new(consumer.name.clone(), consumer.stream.clone(), consumer.max_lag, self.lag.clone());

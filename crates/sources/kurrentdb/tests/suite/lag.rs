@@ -18,7 +18,7 @@ use tidegate_testkit::kurrentdb::streams::Streams;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::server::{Server, text};
 
-const UNMATCHED: &str = "no event has matched its prefixes yet";
+const UNMATCHED: &str = "no event is known to match its prefixes";
 
 struct Setup {
     cluster: Cluster,
@@ -244,7 +244,7 @@ async fn gauge_of_zero_counts_only_new_events_also_after_a_restart() {
         streams.append("order-1", "Paid", "");
     })
     .await;
-    setup.expect(&["lag unknown, no checkpoint yet"; 2]).await;
+    setup.expect(&["lag unknown, checkpoint never read"; 2]).await;
     setup.cluster.streams(|streams| streams.append("order-1", "Sent", ""));
     setup.expect(&["2@order-1"; 2]).await;
     setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
@@ -302,7 +302,7 @@ async fn huge_event_and_hanging_store_hide_nothing() {
         streams.append("order-1", "Scanned", "SECRET  ".repeat(2 << 20));
     })
     .await;
-    setup.expect(&["2@order-1", "2@order-1", "lag unknown, no checkpoint yet"]).await;
+    setup.expect(&["2@order-1", "2@order-1", "lag unknown, checkpoint never read"]).await;
 }
 
 #[tokio::test]

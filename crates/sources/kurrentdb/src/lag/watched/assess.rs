@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::Watched;
 use crate::grpc::ReadError;
 use crate::lag::Consumer;
-use crate::lag::failure::Failure;
+use crate::lag::failure::{Failure, StoreFailure};
 use crate::lag::links::{Linking, projection_of};
 use crate::lag::search::{End, Search, Waiting};
 use crate::lag::trend::{Point, Trend};
@@ -23,7 +23,12 @@ impl Watched {
     /// Sets the lag and its note. `started`: the start of the source. `step`: the time between two rounds.
     pub(in crate::lag) fn assess(&mut self, consumer: &Consumer, inner: &Inner, started: Instant, step: Duration) {
         let longer = (self.search.unavailable_for + step.as_secs().max(1)).min(consumer.max_lag.as_secs());
-        self.search.unavailable_for = if self.is_store_unavailable() { longer } else { 0 };
+        self.search.unavailable_for = match self.stale {
+            Some(StoreFailure::Unavailable(_)) => longer,
+            // In a crash loop, the process responds now and then, but without a position.
+            Some(_) => self.search.unavailable_for,
+            None => 0,
+        };
         self.note = None;
         self.lag = match self.result {
             Ok(end) => self.measure(end, consumer, inner, started),
@@ -87,8 +92,7 @@ impl Watched {
             self.completed_at = Instant::now();
         }
         // An event of a handled type gets its own `max_lag`, even if ignored ones have waited longer.
-        let overdue = found.as_ref().filter(|event| self.age(event, end, consumer, inner, now) > max_lag);
-        let Some(event) = overdue.or(oldest) else {
+        let Some(event) = found.as_ref().or(oldest) else {
             if is_at_end {
                 self.trend = Trend::default();
                 return Lag::None;
@@ -98,7 +102,7 @@ impl Watched {
         };
         let lag = self.age(event, end, consumer, inner, now);
         let mut gain = self.trend.add(Point { at: now, checkpoint, lag, backlog }, max_lag, consumer.reads_all());
-        if skipped.is_some() && overdue.is_none() && seconds_since(self.completed_at, inner) <= max_lag {
+        if found.is_none() && seconds_since(self.completed_at, inner) <= max_lag {
             self.note = Some(LagNote::Ignored(event.event_type.clone()));
             gain = None;
         } else if gain.is_some_and(|gain| gain.done_in.is_none()) {
