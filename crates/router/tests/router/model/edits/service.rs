@@ -121,7 +121,13 @@ impl Accounts {
         let message = Message { team: index, channel, severity: issue.severity, nodes: listed(issue) };
         self.log.push(format!("{round}: {} {message:?}, notifies: {notifies} {:?}", issue.key.kind(), issue.notice()));
         let is_reminder = issue.notice() == Some(Notice::Reminder);
-        self.pages.extend(notifies.then(|| Page { round, is_reminder, message: message.clone() }));
+        // `sink-unavailable` is due to the outage and not to an edit, also in a digest.
+        let is_about_outage = message.nodes.is_empty() && issue.cause.to_lowercase().contains("integration team-");
+        self.pages.extend((notifies && !is_about_outage).then(|| Page {
+            round,
+            is_reminder,
+            message: message.clone(),
+        }));
         self.open.insert(id, message);
     }
 }
