@@ -42,15 +42,20 @@ impl ValueReader {
     /// If the query fails, takes more than 2 s, or does not return exactly one row.
     pub async fn read(&self, query: &str) -> Result<Option<String>, StoreError> {
         let no_row = || StoreError::new(StoreErrorKind::Invalid, "the query returns no row");
-        self.read_rows(query).await?.pop().ok_or_else(no_row)
+        self.run(query, StoreErrorKind::Invalid).await?.pop().ok_or_else(no_row)
     }
 
-    /// Like [`read`](Self::read), but accepts an empty result.
+    /// Like [`read`](Self::read), but accepts an empty result, and does not count a timeout as a rejection.
     ///
     /// # Errors
     /// If the query fails, takes more than 2 s, or returns more than one row.
     #[doc(hidden)]
     pub async fn read_rows(&self, query: &str) -> Result<Vec<Option<String>>, StoreError> {
+        self.run(query, StoreErrorKind::Io).await
+    }
+
+    /// `of_fault`: the kind of error for a query that fails because of the server.
+    async fn run(&self, query: &str, of_fault: StoreErrorKind) -> Result<Vec<Option<String>>, StoreError> {
         let _permit = self.permits.acquire().await;
         let reused = self.idle().pop().filter(|session| !session.client.is_closed());
         let session = match reused {
@@ -72,8 +77,8 @@ impl ValueReader {
             Some(refusal) if !SERVER_FAULTS.iter().any(|class| refusal.code().code().starts_with(class)) => {
                 StoreError::new(StoreErrorKind::Invalid, refusal.message().to_owned())
             }
-            Some(fault) => StoreError::new(StoreErrorKind::Io, fault.message().to_owned()),
-            None => StoreError::new(StoreErrorKind::Io, error.to_string()),
+            Some(fault) => StoreError::new(of_fault, fault.message().to_owned()),
+            None => StoreError::new(of_fault, error.to_string()),
         })?;
         if rows.len() > 1 {
             return Err(StoreError::new(StoreErrorKind::Invalid, "the query returns more than one row"));

@@ -95,6 +95,7 @@ async fn value_reader_reads_one_value_and_cannot_write() {
     ] {
         assert_error(reader.read(query).await, StoreErrorKind::Invalid, expected);
     }
+    assert_error(reader.read_rows("SELECT pg_sleep(60)").await, StoreErrorKind::Io, "statement timeout");
     for (name, expected) in [("a", Some("12")), ("b", None)] {
         let value = reader.read(&format!("SELECT column2 FROM checkpoints WHERE column1 = '{name}';")).await;
         assert_eq!(value.expect("one row").as_deref(), expected);
