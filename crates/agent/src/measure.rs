@@ -11,7 +11,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::internal::{CONSUMER_COUNT, CONSUMER_LISTED};
 use tidegate::detect::{LagReading, Ratios};
-use tidegate::event::internal::{ADVICE, Audience, PLATFORM, SUPPLY};
+use tidegate::event::internal::{Audience, SUPPLY};
 use tidegate::event::{Event, Resource, Sample, Signal, time};
 use tidegate::sinks::console::escape;
 use tidegate::source::{Intake, SourceError};
@@ -142,15 +142,14 @@ impl<'a> Run<'a> {
             }
             self.ratios.observe(&signal, &mut samples);
             match signal {
-                Signal::Event(Event::Metric(sample))
-                    if sample.audience == Audience::Sinks || sample.cluster_state().is_some() => {}
+                Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks => {}
                 Signal::Event(Event::Metric(sample))
                     if matches!(&*sample.name, CONSUMER_LISTED | CONSUMER_COUNT | LagReading::METRIC) =>
                 {
                     // The list comes first, and the readings of all consumers follow in one intake.
                     self.awaits_consumers = &*sample.name == CONSUMER_COUNT && sample.value() > 0.0;
                 }
-                Signal::Event(Event::Metric(sample)) if !matches!(&*sample.name, ADVICE | PLATFORM | SUPPLY) => {
+                Signal::Event(Event::Metric(sample)) if !sample.has_payload() && *sample.name != *SUPPLY => {
                     samples.push(sample);
                 }
                 // The first round replaces the configured addresses by the nodes that the source polls.

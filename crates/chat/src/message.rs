@@ -168,12 +168,16 @@ impl Message {
             "Resolved".clone_into(&mut message.status);
             message.is_resolved = true;
             message.color = GREEN;
-            let duration = figure::span(issue.at - issue.opened_at);
-            message.add_field("Duration", format!("{duration}, from {}", figure::time(issue.opened_at)));
+            let began_at = figure::time(issue.began_at());
+            if issue.duration().num_seconds() > 0 {
+                message.add_field("Duration", format!("{}, from {began_at}", figure::span(issue.duration())));
+            } else {
+                message.add_field("Occurred", began_at);
+            }
             format!("was {} · resolved {changed_at}", problem(issue).map_or(issue.severity, |worst| worst.severity))
         } else {
             message.open_episode = Some(issue.episode);
-            message.add_field("Since", figure::since(issue.opened_at, issue.at));
+            message.add_field("Since", issue.since());
             format!("{} · updated {changed_at}", issue.severity)
         };
         message.footer = format!("{kind} · {change} · event {} · episode {}", issue.sequence, issue.episode);

@@ -186,7 +186,7 @@ impl ClusterConsensus {
             let condition = match verdict {
                 Verdict::Bad(details) => {
                     let opening = self.opening(&subject, &assessed, &round.state);
-                    let is_open = self.add_bad(&subject, &details.summary, at, opening);
+                    let is_open = self.add_bad(&subject, &details, at, opening);
                     let is_held = assessed.is_converging && opening.may_converge;
                     (is_open && !is_held).then_some(Condition::Met(details))
                 }
@@ -201,7 +201,10 @@ impl ClusterConsensus {
                     continue;
                 }
             };
-            findings.extend(condition.map(|condition| Finding::new(self.key(subject, check), condition, at)));
+            let began_at = self.subjects.get(&subject).and_then(Tracked::began_at);
+            findings.extend(
+                condition.map(|condition| Finding::new(self.key(subject, check), condition, at).since(began_at)),
+            );
         }
     }
 
@@ -319,14 +322,14 @@ impl ClusterConsensus {
     }
 
     /// Counts a round with a fault. Returns whether the subject has an issue.
-    fn add_bad(&mut self, subject: &Resource, summary: &str, at: DateTime<Utc>, opening: Opening) -> bool {
+    fn add_bad(&mut self, subject: &Resource, details: &IssueDetails, at: DateTime<Utc>, opening: Opening) -> bool {
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
             tracked.clear_unknown();
-            tracked.state.summary = Some(summary.to_owned());
+            tracked.state.summary = Some(details.summary.clone());
             tracked.state.is_brief = opening.may_converge && tracked.state.lasted(times.at) < BRIEF;
             if tracked.state.add_bad(times.at, opening.span) && opening.is_allowed && !tracked.is_open() {
-                tracked.open(times.at);
+                tracked.open(times.at - tracked.state.lasted(times.at).max(alert::waited(details)));
             }
             Some(tracked.is_open())
         });

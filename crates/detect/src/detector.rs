@@ -35,6 +35,7 @@ use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 /// - If the detector tracks its open issues, restore them from the issue events at the start; otherwise they never close.
 /// - If an issue takes time to open, implement [`save_progress`](Self::save_progress) and
 ///   [`restore_progress`](Self::restore_progress), or a program that restarts often never alerts.
+/// - If the problem began before its issue opens, add that time with [`IssueKey::with_began_at`].
 /// - Name your metrics and logs in [`inputs`](Self::inputs), so that the router skips the detector for all others.
 /// - Limit the memory for input that can grow.
 pub trait Detector: Send {
@@ -263,5 +264,17 @@ impl Finding {
     /// Creates a finding.
     pub fn new(key: IssueKey, condition: Condition, at: DateTime<Utc>) -> Self {
         Self { key, condition, at }
+    }
+
+    /// Sets when the problem began, in milliseconds.
+    pub(crate) fn since(self, at: Option<i64>) -> Self {
+        let Some(at) = at.and_then(DateTime::from_timestamp_millis) else { return self };
+        Self { key: self.key.with_began_at(at), ..self }
+    }
+
+    /// Sets when the problem was last seen, in milliseconds.
+    pub(crate) fn last_seen(self, at: Option<i64>) -> Self {
+        let Some(at) = at.and_then(DateTime::from_timestamp_millis) else { return self };
+        Self { key: self.key.with_last_seen_at(at), ..self }
     }
 }

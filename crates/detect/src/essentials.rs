@@ -3,19 +3,20 @@
 use std::cell::RefCell;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX};
-use tidegate_event::{ClusterState, Labels, Name, Presence, Resource, Sample, SampleKind};
+use tidegate_event::{ClusterState, Labels, Name, Presence, Resource, Sample, SampleKind, Severity};
 
+use crate::consumer_reading::{ConsumerFigure, ConsumerReading};
 use crate::kinds::FigureInput;
 use crate::kinds::metrics::CONSUMER_LAG;
 
-/// The most nodes, and the most subscriptions, whose last value is kept.
+/// The most nodes whose last value is kept.
 const MAX_SUBJECTS: usize = 100_000;
 /// The longest time between two counts that give a rate.
 const LONGEST_PAUSE: TimeDelta = TimeDelta::minutes(15);
-/// The last event number of a deleted stream is `i64::MAX`.
-const DELETED: f64 = 9e18;
+/// The number of consumer readings from which a new response drops the earlier ones.
+const KEPT_READINGS: usize = 256;
 
 thread_local! {
     /// The full name and the unit that the samples of a metric share, by its short name and its unit.
@@ -26,8 +27,10 @@ thread_local! {
 #[derive(Debug, Default)]
 pub struct Essentials {
     written_events: HashMap<Resource, (DateTime<Utc>, f64)>,
-    /// The end of each subscription's stream or its negated checkpoint, until the other one arrives.
-    positions: HashMap<(Resource, Labels), (DateTime<Utc>, f64)>,
+    /// The readings in the last responses.
+    consumers: HashMap<(Resource, Labels, DateTime<Utc>), ConsumerReading>,
+    /// The time of the last of them.
+    last_at: DateTime<Utc>,
 }
 
 impl Essentials {
@@ -43,13 +46,6 @@ impl Essentials {
     fn convert(&mut self, sample: &Sample) -> Option<Sample> {
         let value = sample.value();
         let of_node = |name, value, unit| gauge(name, sample.resource.clone(), value, unit, sample.at);
-        // Without the node, a series continues after an election.
-        let of_consumer = |name, value, unit| {
-            let cluster = Resource { cluster: sample.resource.cluster.clone(), ..Resource::new() };
-            Some(gauge(name, cluster, value, unit, sample.at)?.with_labels(sample.labels.clone()))
-        };
-        let backlog = |events| of_consumer("subscription_backlog", events, "{event}");
-        let backlog_bytes = |bytes| of_consumer("subscription_backlog_bytes", bytes, "By");
         match &*sample.name {
             "system.load.1m" => of_node("load", value, "1"),
             "tidegate.core_load" => of_node("core_load", value, "1"),
@@ -60,17 +56,8 @@ impl Essentials {
             "system.filesystem.used" => of_node("disk_used", value, "By"),
             "tidegate.disk_usage" => of_node("disk_usage", value * 100.0, "%"),
             "kurrentdb.io_events" => of_node("write_rate", self.write_rate(sample)?, "{event}/s"),
-            CONSUMER_LAG => of_consumer("consumer_lag", value, "s"),
-            "kurrentdb.projection_running" => of_consumer("projection_running", value, "1"),
-            "kurrentdb.projection_progress" if value >= 0.0 => of_consumer("projection_progress", value * 100.0, "%"),
-            "kurrentdb.persistent_sub_connections" => of_consumer("subscription_consumers", value, "{consumer}"),
-            "kurrentdb.persistent_sub_parked_messages" => of_consumer("subscription_parked", value, "{message}"),
-            "kurrentdb.persistent_sub_last_known_event_number" => backlog(self.distance(sample, value)?),
-            "kurrentdb.persistent_sub_checkpointed_event_number" => backlog(self.distance(sample, -value)?),
-            "kurrentdb.persistent_sub_last_known_event_commit_position" => backlog_bytes(self.distance(sample, value)?),
-            "kurrentdb.persistent_sub_checkpointed_event_commit_position" => {
-                backlog_bytes(self.distance(sample, -value)?)
-            }
+            CONSUMER_LAG => of_consumer("consumer_lag", value, "s", sample),
+            name if ConsumerReading::has_metric(name) => self.convert_consumer(sample),
             _ => None,
         }
     }
@@ -87,21 +74,45 @@ impl Essentials {
         is_valid.then(|| (count - earlier_count) / pause.as_seconds_f64())
     }
 
-    /// Returns the sum of a subscription's two positions in one response.
-    fn distance(&mut self, sample: &Sample, position: f64) -> Option<f64> {
-        let key = (sample.resource.clone(), sample.labels.clone());
-        if let Some((_, other)) = self.positions.remove(&key).filter(|(at, _)| *at == sample.at) {
-            return Some((position + other).max(0.0)).filter(|distance| *distance < DELETED);
+    fn convert_consumer(&mut self, sample: &Sample) -> Option<Sample> {
+        if std::mem::replace(&mut self.last_at, sample.at) != sample.at && self.consumers.len() >= KEPT_READINGS {
+            self.consumers.clear();
         }
-        if self.positions.len() >= MAX_SUBJECTS {
-            self.positions.clear();
-        }
-        self.positions.insert(key, (sample.at, position));
-        None
+        let reading = self.consumers.entry((sample.resource.clone(), sample.labels.clone(), sample.at)).or_default();
+        let (name, value, unit) = match reading.add(sample)? {
+            ConsumerFigure::Running(value) => ("projection_running", value, "1"),
+            ConsumerFigure::Progress(share) => ("projection_progress", share? * 100.0, "%"),
+            ConsumerFigure::Connections(count) => ("subscription_consumers", count, "{consumer}"),
+            ConsumerFigure::Parked(count) => ("subscription_parked", count, "{message}"),
+            ConsumerFigure::Backlog(backlog) => {
+                let backlog = backlog?;
+                let name = if backlog.is_in_bytes { "subscription_backlog_bytes" } else { "subscription_backlog" };
+                (name, backlog.size, backlog.unit())
+            }
+        };
+        of_consumer(name, value, unit, sample)
+    }
+
+    /// Returns the number of a cluster's issues for each severity. `count` returns one of them.
+    pub fn open_issues(cluster: &Resource, count: impl Fn(Severity) -> usize, at: DateTime<Utc>) -> Vec<Sample> {
+        let sample = |severity: Severity| {
+            let sample = gauge("open_issues", cluster.clone(), count(severity) as f64, "{issue}", at)?;
+            Some(sample.with_labels(Labels::from_iter([("severity", severity.as_str())])))
+        };
+        Severity::ALL.into_iter().filter_map(sample).collect()
     }
 }
 
+/// Without the node, the series of a consumer continues after an election.
+fn of_consumer(name: &'static str, value: f64, unit: &'static str, sample: &Sample) -> Option<Sample> {
+    let cluster = Resource { cluster: sample.resource.cluster.clone(), ..Resource::new() };
+    Some(gauge(name, cluster, value, unit, sample.at)?.with_labels(sample.labels.clone()))
+}
+
 fn add_roles(state: &ClusterState, carrier: &Sample, out: &mut Vec<Sample>) {
+    // A member can be polled at two addresses.
+    let live: HashSet<&Name> = state.nodes.iter().filter(|node| node.is_alive()).map(|node| &node.member).collect();
+    out.extend(gauge("live_nodes", carrier.resource.clone(), live.len() as f64, "{node}", carrier.at));
     for node in state.nodes.iter().filter(|node| node.presence != Presence::Unknown) {
         let of_node = |name, value, unit| {
             gauge(name, carrier.resource.clone().with_node(node.name.clone()), value, unit, carrier.at)

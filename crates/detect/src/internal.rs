@@ -8,17 +8,21 @@ pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};
+pub use crate::consumer_reading::{
+    Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT, ProjectionReading, SubscriptionReading,
+};
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::essentials::Essentials;
 pub use crate::kinds::metrics::*;
-pub use crate::kinds::notes::concerns;
+pub use crate::kinds::payloads::{Advice, Deployment, Restarts};
+pub use crate::lagging::{LagIncident, LagNote};
 use crate::ledger::content::GONE;
 pub use crate::ledger::content::UNSTABLE;
 pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;
 pub use crate::sequence::{Sequence, Span};
-pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART, omit_stalled_streams};
+pub use crate::stalled::{SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
@@ -52,4 +56,3 @@ pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Fi
 pub fn check_round(views: &ClusterViews, state: &ClusterState) -> ConsensusCheck {
     ConsensusCheck::with_state(views, state)
 }
-pub use crate::lagging::{LagIncident, LagNote};

@@ -7,6 +7,7 @@ mod consumers;
 mod figures;
 pub(crate) mod metrics;
 pub(crate) mod notes;
+pub(crate) mod payloads;
 pub(crate) mod title;
 mod trend;
 

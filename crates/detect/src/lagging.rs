@@ -2,13 +2,14 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::with_incident;
-use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
+use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
 
 use self::progress::{Problem, Progress, Verdict};
 pub use self::reading::{Lag, LagIncident, LagNote, LagReading};
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
 use crate::figure::{capitalized, duration};
+use crate::internal::waiting_to_close;
 use crate::resources::{Resources, Tracked};
 use crate::{BlindSpot, Condition, DetectError, Detector, Finding, Inputs, IssueDetails, PendingIssue, list};
 
@@ -60,8 +61,9 @@ impl ConsumerLaggingBuilder {
         details
     }
 
-    /// Returns the condition if it has changed.
-    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, mut reading: LagReading) -> Option<Condition> {
+    /// Returns a finding if the condition has changed.
+    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, mut reading: LagReading) -> Option<Finding> {
+        let key = || IssueKey::new(ConsumerLagging::KIND, sample.resource.clone());
         consumer.state.correct_age(&mut reading.lag);
         let at = sample.at.timestamp_millis();
         let was_unknown = consumer.clear_unknown();
@@ -77,30 +79,37 @@ impl ConsumerLaggingBuilder {
             Verdict::Healthy => {
                 consumer.close();
                 consumer.state.reported = None;
-                return is_open.then(|| Condition::cleared(alert::resolution(former, &reading)));
+                let cleared = || Condition::cleared(alert::resolution(former, &reading));
+                return is_open.then(|| Finding::new(key(), cleared(), sample.at));
+            }
+            Verdict::Settling if is_open => {
+                consumer.state.is_settling = true;
+                return Some(waiting_to_close(key(), &alert::resolution(former, &reading), sample.at));
             }
             Verdict::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
-            Verdict::Pending(problem) if is_open && former == Some(problem) => problem,
+            Verdict::Pending(problem) if is_open && (former == Some(problem) || consumer.state.is_settling) => problem,
             Verdict::Pending(problem) => {
                 consumer.state.pending = Some((problem, reading));
                 return None;
             }
-            Verdict::Confirmed(_) | Verdict::Undecided => return None,
+            Verdict::Confirmed(_) | Verdict::Settling | Verdict::Undecided => return None,
         };
         let age = to_ms(reading.lag.age().unwrap_or_default());
-        let is_similar = |(last, last_age): (Problem, i64)| last == problem && (age - last_age).abs() <= last_age / 10;
+        let has_returned = std::mem::take(&mut consumer.state.is_settling);
         // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other consumers.
         let is_stop = matches!(problem, Problem::Stopped | Problem::Unreadable | Problem::Unsaved | Problem::Unlinked);
         let is_new = !is_open || former == Some(Problem::Ignoring);
         reading.incident.take_if(|_| !is_stop || !(is_new || consumer.state.incident.is_some()));
         let incident = reading.incident.as_ref().map(|incident| incident.id.clone());
         let has_same_incident = std::mem::replace(&mut consumer.state.incident, incident) == consumer.state.incident;
-        if !was_unknown && has_same_incident && consumer.state.reported.is_some_and(is_similar) {
+        if !was_unknown && !has_returned && has_same_incident && consumer.state.reported == Some((problem, age)) {
             return None;
         }
-        consumer.open(consumer.opened_at().unwrap_or(at));
+        consumer.open(consumer.state.start(problem).unwrap_or(at));
         consumer.state.reported = Some((problem, age));
-        Some(Condition::Met(self.details(&sample.resource, problem, &reading)))
+        let key = consumer.state.incident.iter().cloned().fold(key(), with_incident);
+        let condition = Condition::Met(self.details(&sample.resource, problem, &reading));
+        Some(Finding::new(key, condition, sample.at).since(consumer.began_at()))
     }
 }
 
@@ -117,18 +126,14 @@ impl ConsumerLagging {
         let Some(reading) = LagReading::from_sample(sample) else {
             return self.consumers.observe_list(&list::CONSUMERS, sample, findings);
         };
-        let change = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
+        let finding = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
             if matches!(reading.lag, Lag::Scanning { .. } | Lag::Outage | Lag::Unreadable) {
                 consumer.state.assess(&reading, times.at);
                 return None;
             }
-            let condition = consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))??;
-            Some((condition, consumer.state.incident.clone()))
+            consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))?
         });
-        let Some((condition, incident)) = change else { return };
-        let mut finding = self.consumers.finding(&sample.resource, condition, sample.at);
-        finding.key = incident.into_iter().fold(finding.key, with_incident);
-        findings.push(finding);
+        findings.extend(finding);
     }
 }
 

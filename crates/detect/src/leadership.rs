@@ -96,6 +96,10 @@ impl State for Leadership {
 }
 
 impl Leadership {
+    fn last_change(&self) -> Option<i64> {
+        self.changes.last().map(|(at, _)| *at).or(self.earlier_change)
+    }
+
     fn note_instance(&mut self, leader: &Name, cluster: &ClusterState) {
         self.instances.retain(|node, _| self.changes.iter().any(|(_, former)| former == node));
         if let Some(instance) = cluster.leader().and_then(|leader| leader.instance.as_ref()) {
@@ -154,7 +158,8 @@ impl Tracked<Leadership> {
             return Some(Verdict::Cleared { leader: leader.clone() });
         }
         if !is_open && self.state.counted_changes(&round.state, settings, at) >= limit {
-            self.open(at);
+            let mut times = self.state.changes.iter().map(|(change, _)| *change);
+            self.open(times.find(|change| (at - change).abs() < within).unwrap_or(at));
         } else if !is_open || !(has_changed || was_unknown) {
             return None;
         }
@@ -243,7 +248,8 @@ impl UnstableLeadership {
                 Condition::Cleared { cause, evidence: Vec::new() }
             }
         };
-        findings.push(self.clusters.finding(&views.resource, condition, views.at));
+        let last_change = self.clusters.get(&views.resource).and_then(|cluster| cluster.state.last_change());
+        findings.push(self.clusters.finding(&views.resource, condition, views.at).last_seen(last_change));
     }
 
     fn details(&self, views: &ClusterViews, changes: usize, leaders: &[Name]) -> IssueDetails {

@@ -110,12 +110,13 @@ impl ClientLeak {
             None => return,
             Some(Verdict::Met(leak)) => Condition::Met(self.details(&sample.resource, leak, sample.value())),
             Some(Verdict::Fallen) => Condition::cleared(format!("The open {noun} have fallen to {now}.")),
-            Some(Verdict::Steady) => {
+            Some(Verdict::Steady(_)) => {
                 let time = duration(self.settings.open_after);
                 Condition::cleared(format!("The open {noun} have not grown for {time}, and are at {now}."))
             }
         };
-        findings.push(self.nodes.finding(&sample.resource, condition, sample.at));
+        let grew_at = if let Some(Verdict::Steady(at)) = verdict { at } else { None };
+        findings.push(self.nodes.finding(&sample.resource, condition, sample.at).last_seen(grew_at));
     }
 
     fn details(&self, resource: &Resource, leak: Leak, value: f64) -> IssueDetails {

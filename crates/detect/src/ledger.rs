@@ -3,7 +3,9 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{self, Kind, Part, ResourceLabels, SteadyTimes, saved, set_steady_times, steady_times};
+use tidegate_event::internal::{
+    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times, steady_times,
+};
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
@@ -254,8 +256,11 @@ impl Ledger {
         if !is_open && self.has_open_cause(&finding.key) {
             return None;
         }
+        let times =
+            self.open.get(&finding.key).map_or_else(|| opening_times(&finding), |entry| entry.times_after(&finding));
         let Finding { key, mut condition, at } = finding;
         let mut key = self.labels.apply(key);
+        set_times(&mut key, times);
         if let Condition::Met(details) = &mut condition {
             key = self.with_polled_node(key, details);
             details.remedy = self.remedy(&key, details.remedy.clone());
@@ -285,7 +290,7 @@ impl Ledger {
                 let entry = self.open.get(&key).filter(|entry| entry.gone.is_none())?;
                 let content =
                     if saved(&key).within_limit { Content::recovered(entry, why) } else { Content::stale(entry, why) };
-                self.update(&key, content, false, at)
+                self.update(&key, content.with_times(times), false, at)
             }
             Condition::Cleared { cause, evidence } => {
                 let entry = self.open.get_mut(&key)?;
@@ -294,11 +299,12 @@ impl Ledger {
                     if entry.gone.is_some() {
                         return None;
                     }
-                    let content = Content { evidence, ..Content::gone(entry, &cause) };
+                    let content = Content { evidence, ..Content::gone(entry, &cause).with_times(times) };
                     entry.gone = Some((at, cause));
                     return self.update(&key, content, true, at);
                 }
-                let event = IssueEvent { evidence, ..entry.closing(cause, at) };
+                let mut event = IssueEvent { evidence, ..entry.closing(cause, at) };
+                set_times(&mut event.key, times);
                 self.closed_at.insert(key, at);
                 Some(self.record(event, at))
             }
@@ -423,6 +429,11 @@ impl Ledger {
         self.open.values().map(|entry| &entry.last)
     }
 
+    /// Like [`open`](Self::open), but with the texts and values of the last findings, whose updates may be delayed.
+    pub fn current(&self) -> impl Iterator<Item = IssueEvent> {
+        self.open.values().map(Entry::current)
+    }
+
     /// Returns whether the issue closes soon, because its problem is gone. Its detector no longer considers it open.
     pub fn is_closing(&self, key: &IssueKey) -> bool {
         self.open.get(key).is_some_and(|entry| entry.gone.is_some())
@@ -523,6 +534,12 @@ impl Closed {
             self.episodes.remove(&oldest);
         }
     }
+}
+
+/// Returns the times in the first finding of an episode. They can be from the clock of a node, which may be ahead.
+fn opening_times(finding: &Finding) -> ProblemTimes {
+    let times = saved(&finding.key).times.map(|stated| stated.min(finding.at));
+    ProblemTimes { began_at: times.began_at.filter(|began_at| *began_at < time::truncate(finding.at)), ..times }
 }
 
 fn to_delta(duration: Duration) -> TimeDelta {

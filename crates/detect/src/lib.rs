@@ -67,6 +67,7 @@ mod clock;
 mod cluster;
 mod common;
 mod consensus;
+mod consumer_reading;
 mod coverage;
 mod deprecated;
 mod detector;

@@ -44,6 +44,9 @@ pub const LINES: &str = "log.lines";
 const INTERRUPTED: [&str; 4] =
     ["FileBeingDeletedException", "ObjectDisposedException", "OperationCanceledException", "TaskCanceledException"];
 
+/// The kinds whose problem lasts after its log line, until another sign shows its end.
+const LASTING: [&str; 2] = [ScavengeFailed::KIND, auto_scavenge::PLUGIN.kind];
+
 /// The clock of a time. Times of different clocks are not compared.
 #[derive(Debug, Clone, Copy)]
 enum Clock {
@@ -68,6 +71,8 @@ struct LoggedIssue {
     quiet_since: [Option<i64>; 2],
     /// The time of the last line that reported the problem.
     last: Option<i64>,
+    /// The same from before the start of the agent.
+    last_before_start: Option<i64>,
     /// When the issue opened, if that was before the start of the agent.
     opened_before_start: Option<i64>,
     /// Whether the failed operation was started again.
@@ -94,6 +99,7 @@ impl State for LoggedIssue {
             evidence: issue.evidence.clone(),
         });
         self.opened_before_start = Some(issue.opened_at.timestamp_millis());
+        self.last_before_start = issue.last_seen_at().map(|at| at.timestamp_millis());
         self.reason.clone_from(&saved(&issue.key).reason);
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
@@ -145,6 +151,9 @@ impl Resources<LoggedIssue> {
 
     fn finding_with_reason(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
         let mut finding = self.finding(resource, condition, at);
+        if let Some(node) = self.get(resource).filter(|_| !LASTING.contains(&self.kind())) {
+            finding = finding.last_seen(node.state.last.or(node.state.last_before_start));
+        }
         if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
             finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
         }

@@ -12,7 +12,7 @@ use crate::resources::{Resources, State};
 use crate::sequence::Sequence;
 use crate::{BlindSpot, Condition, CoverageLine, Detector, Finding, Inputs, IssueDetails, PendingIssue, Threshold};
 
-/// The number of kinds that a cluster or machine has lost. The labels have the texts of its issue.
+/// The number of kinds that a cluster or machine has lost. Its sample carries the lost lines of the coverage.
 pub const COVERAGE_LOST: &str = "tidegate.coverage_lost";
 /// The most kinds in a summary, and the most reasons in a cause.
 const NAMED: usize = 3;
@@ -47,7 +47,8 @@ impl NotMeasured {
 
     fn observe_loss(&mut self, sample: &Sample) -> Option<Condition> {
         let resource = &sample.resource;
-        if sample.value() == 0.0 {
+        let lost: &Vec<CoverageLine> = sample.payload()?;
+        if lost.is_empty() {
             let was_open = self.losses.get(resource)?.is_open();
             self.losses.remove(resource);
             let cause = "The data is available again, or tidegate no longer needs it.";
@@ -57,33 +58,33 @@ impl NotMeasured {
         self.losses.update(resource, sample.at.timestamp_millis(), |loss, times| {
             loss.advance(times);
             loss.clear_unknown();
-            (loss.is_open() || loss.state.0.extend(times.at, span)).then(|| loss.open(times.at))
+            (loss.is_open() || loss.state.0.extend(times.at, span))
+                .then(|| loss.open(loss.state.0.since().unwrap_or(times.at)))
         })?;
-        let label = |name| sample.labels.value(name).map_or("", |text| &**text);
-        let summary = format!("tidegate no longer watches {}{}", label("kinds"), on(resource));
-        let details = IssueDetails::new(self.nodes.severity.min(Severity::Warning), summary)
-            .with_cause(label("cause"))
-            .with_remedy(label("remedy"))
-            .with_evidence([Reading::new(COVERAGE_LOST, sample.value(), "{kind}")]);
-        Some(Condition::Met(details))
+        Some(Condition::Met(details(resource, lost, self.nodes.severity.min(Severity::Warning))))
     }
 }
 
 /// Returns the sample of [`COVERAGE_LOST`] for the coverage of a cluster or machine.
-pub(crate) fn loss_sample(resource: &Resource, lines: &[CoverageLine], at: DateTime<Utc>) -> Option<Sample> {
-    let lost = || lines.iter().filter(|line| line.is_lost);
-    let mut kinds: Vec<&str> = lost().flat_map(|line| &line.kinds).map(|kind| &**kind).collect();
+pub(crate) fn loss_sample(resource: &Resource, lines: &[CoverageLine], at: DateTime<Utc>) -> Sample {
+    let lost: Vec<CoverageLine> = lines.iter().filter(|line| line.is_lost).cloned().collect();
+    Sample::carrying(COVERAGE_LOST, resource.clone(), lost, at)
+}
+
+fn details(resource: &Resource, lost: &[CoverageLine], severity: Severity) -> IssueDetails {
+    let mut kinds: Vec<&str> = lost.iter().flat_map(|line| &line.kinds).map(|kind| &**kind).collect();
     kinds.sort_unstable();
     kinds.dedup();
     let named = if kinds.len() <= NAMED { kinds.join(", ") } else { format!("{} kinds of issue", kinds.len()) };
     let cause = |line: &CoverageLine| format!("Not watched: {}. {}", line.subject(), line.reason);
-    let causes: Vec<String> = lost().take(NAMED).map(cause).collect();
-    let mut fixes: Vec<&str> = lost().take(NAMED).map(|line| &*line.fix).filter(|fix| !fix.is_empty()).collect();
+    let causes: Vec<String> = lost.iter().take(NAMED).map(cause).collect();
+    let mut fixes: Vec<&str> = lost.iter().take(NAMED).map(|line| &*line.fix).filter(|fix| !fix.is_empty()).collect();
     fixes.dedup();
     fixes.push("To see the whole coverage: tidegate status --all");
-    let labels = [("kinds", named), ("cause", causes.join(" ")), ("remedy", fixes.join(" "))];
-    let sample = Sample::new(COVERAGE_LOST, resource.clone(), kinds.len() as f64, "{kind}", at).ok()?;
-    Some(sample.with_labels(labels.into_iter().collect()))
+    IssueDetails::new(severity, format!("tidegate no longer watches {named}{}", on(resource)))
+        .with_cause(causes.join(" "))
+        .with_remedy(fixes.join(" "))
+        .with_evidence([Reading::new(COVERAGE_LOST, kinds.len() as f64, "{kind}")])
 }
 
 impl Detector for NotMeasured {

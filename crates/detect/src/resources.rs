@@ -81,15 +81,15 @@ pub(crate) struct Tracked<T> {
 /// The open issue and the missing data of a resource.
 #[derive(Debug, Default)]
 struct Problem {
-    /// When the issue opened.
-    open: Option<i64>,
+    /// When the problem of the open issue began.
+    began_at: Option<i64>,
     /// The reported reason why the state is unknown.
     unknown: Option<Box<str>>,
     /// The cause to close the issue with, if the source has listed its subjects without this one.
     unlisted: Option<&'static str>,
 }
 
-static NO_PROBLEM: Problem = Problem { open: None, unknown: None, unlisted: None };
+static NO_PROBLEM: Problem = Problem { began_at: None, unknown: None, unlisted: None };
 
 /// The times of a measurement, in milliseconds.
 #[derive(Debug, Clone, Copy)]
@@ -221,7 +221,7 @@ impl<T: State> Resources<T> {
     }
 
     pub(crate) fn finding(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
-        finding(&self.kind, resource, condition, at)
+        finding(&self.kind, resource, condition, at).since(self.get(resource).and_then(Tracked::began_at))
     }
 
     /// Creates a finding about a value. `is_within_limit`: the issue only waits to close.
@@ -270,7 +270,7 @@ impl<T: State> Resources<T> {
                 return Some(stale_at);
             }
             if let Some(cause) = tracked.problem().unlisted {
-                findings.push(finding(&self.kind, resource, Condition::cleared(cause), at));
+                findings.push(finding(&self.kind, resource, Condition::cleared(cause), at).last_seen(tracked.last));
                 return None;
             }
             findings.extend(tracked.mark_unknown(&self.kind, resource, &why, Some(now)));
@@ -287,8 +287,8 @@ impl<T: State> Tracked<T> {
             && let Some(step) = step_back(last, times.at, now)
         {
             self.last = Some(last + step);
-            if let Some(at) = self.opened_at() {
-                self.open(at + step);
+            if let Some(at) = self.began_at() {
+                self.problem_mut().began_at = Some(at + step);
             }
             self.state.rewind(step);
         }
@@ -330,19 +330,20 @@ impl<T: State> Tracked<T> {
     }
 
     pub(crate) fn is_open(&self) -> bool {
-        self.opened_at().is_some()
+        self.began_at().is_some()
     }
 
-    pub(crate) fn opened_at(&self) -> Option<i64> {
-        self.problem().open
+    pub(crate) fn began_at(&self) -> Option<i64> {
+        self.problem().began_at
     }
 
-    pub(crate) fn open(&mut self, at: i64) {
-        self.problem_mut().open = Some(at);
+    /// Opens the issue for a problem that began at this time, unless it is open.
+    pub(crate) fn open(&mut self, began_at: i64) {
+        self.problem_mut().began_at.get_or_insert(began_at);
     }
 
     pub(crate) fn close(&mut self) {
-        self.problem.iter_mut().for_each(|problem| problem.open = None);
+        self.problem.iter_mut().for_each(|problem| problem.began_at = None);
     }
 
     /// Returns whether there was a measurement or an issue, and no data is missing since.
@@ -366,8 +367,8 @@ impl<T: State> Tracked<T> {
             return None;
         }
         self.problem_mut().unknown = Some(why.into());
-        let at = now.or(self.last).or(self.opened_at()).and_then(DateTime::from_timestamp_millis).unwrap_or_default();
-        Some(finding(kind, resource, Condition::Unknown { why: why.to_owned() }, at))
+        let at = now.or(self.last).or(self.began_at()).and_then(DateTime::from_timestamp_millis).unwrap_or_default();
+        Some(finding(kind, resource, Condition::Unknown { why: why.to_owned() }, at).last_seen(self.last))
     }
 }
 
@@ -388,7 +389,7 @@ impl<T: State> Subject for Tracked<T> {
         *self = Self::default();
         self.state.resume(issue);
         self.received_at = now.unwrap_or(NEXT_TICK);
-        self.open(issue.opened_at.timestamp_millis());
+        self.open(issue.began_at().timestamp_millis());
         // The next measurement then replaces the text about missing data.
         self.problem_mut().unknown = issue.stale.then(|| issue.cause.as_str().into());
     }

@@ -6,6 +6,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, Sample, S
 
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
+use crate::consumer_reading::ConsumerReading;
 use crate::figure::{capitalized, duration};
 use crate::internal::waiting_to_close;
 use crate::list::{self, List};
@@ -16,7 +17,6 @@ use crate::{
     BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, PendingIssue,
     Threshold,
 };
-pub use acknowledgements::MIN_CHECKPOINT;
 use consumer::{Consumer, Kind, Stall, Verdict};
 use services::Services;
 pub use services::omit_stalled_streams;
@@ -25,7 +25,6 @@ pub use subsystem::PART as SUBSYSTEM_PART;
 mod acknowledgements;
 mod backlog;
 mod consumer;
-pub(crate) mod metrics;
 mod problem;
 mod projection;
 mod round;
@@ -176,9 +175,9 @@ impl Stalled {
     }
 
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        let Some(metric) = metrics::index(&sample.name) else {
+        if !ConsumerReading::has_metric(&sample.name) {
             return self.consumers.observe_list(self.settings.subject.list, sample, findings);
-        };
+        }
         let Some(resource) = self.scope.resource(sample, &mut self.parts) else { return };
         let open_after = to_ms(self.settings.open_after);
         let kind = self.settings.subject.consumer;
@@ -193,7 +192,7 @@ impl Stalled {
             {
                 left = self.services.update(&resource, has_stopped);
             }
-            consumer.state.add(metric, sample);
+            consumer.state.add(sample);
             verdict
         });
         let condition = match verdict {
@@ -248,7 +247,7 @@ impl Detector for Stalled {
 
     fn inputs(&self) -> Inputs {
         let StalledBuilder { subject, common, .. } = &self.settings;
-        let own = metrics::METRICS.into_iter().map(|(name, ..)| name).filter(|name| name.starts_with(subject.metrics));
+        let own = ConsumerReading::metrics().filter(|name| name.starts_with(subject.metrics));
         let others = self.subsystem.as_ref().map_or(Inputs::none().with_logs(), Threshold::inputs);
         others.with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(common.remedy.metric())
     }

@@ -8,6 +8,7 @@ use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal
 
 use crate::clock::to_ms;
 use crate::figure::duration;
+use crate::kinds::payloads::Restarts;
 use crate::list::List;
 use crate::pair::Quotient;
 use crate::remedy::Remedy;
@@ -108,6 +109,12 @@ impl Threshold {
             if self.refinements.exemption == Some(&sample.name) {
                 self.exempt(sample);
             }
+            if let Some(restarts) = sample.payload().filter(|_| self.refinements.counts_starts) {
+                self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, _| {
+                    series.state.set_restarts(*restarts);
+                    Some(())
+                });
+            }
             if let Some(list) = self.list {
                 self.series.observe_list(list, sample, findings);
             }
@@ -146,7 +153,12 @@ impl Threshold {
             if let Some(name) = self.measure.second_share() {
                 quotient = series.state.select_share(quotient, name, &self.rules, times);
             }
-            Some((series.measure(&self.rules, quotient, at), quotient))
+            let age = match series.state.details().restarts {
+                Some(restarts) => to_ms(restarts.since_first),
+                None if self.refinements.is_age => Duration::try_from_secs_f64(value).map_or(0, to_ms),
+                None => 0,
+            };
+            Some((series.measure(&self.rules, quotient, at, at - age), quotient))
         });
         match measured {
             None | Some((Verdict::Same, _)) => {}
@@ -185,8 +197,11 @@ impl Threshold {
         let details = self.series.get(resource).map(|series| series.state.details());
         let figures = self.figures(resource, quotient, details);
         let limit = self.wording.limit(figures.close);
+        let restarts = details.and_then(|details| details.restarts);
+        let has_stayed_up = restarts.is_some_and(|restarts| restarts.have_ended);
         let note = match verdict {
             Verdict::Cleared => self.close.closed(&limit, "samples"),
+            _ if has_stayed_up => " The node has stayed up since the last one.".to_owned(),
             _ if figures.value > figures.open => self.began(resource),
             _ => self.close.closes(&limit, "samples"),
         };
@@ -210,14 +225,16 @@ impl Threshold {
             };
             Condition::Met(IssueDetails { severity: figures.severity, summary, cause, remedy, evidence })
         };
-        findings.push(self.series.measured(resource, condition, self.rules.closes(figures.value), sample.at));
+        let has_recovered = has_stayed_up || self.rules.closes(figures.value);
+        let last_start = restarts.map(|restarts| sample.at.timestamp_millis() - to_ms(restarts.since_last));
+        findings.push(self.series.measured(resource, condition, has_recovered, sample.at).last_seen(last_start));
     }
 
     /// Returns a sentence on when the problem began, if the issue opened later, with a leading space.
     fn began(&self, resource: &Resource) -> String {
-        let held = self.rules.open.span.milliseconds;
-        let opened_at = self.series.get(resource).and_then(Tracked::opened_at).filter(|_| held > 0);
-        let began = opened_at.and_then(|opened_at| DateTime::from_timestamp_millis(opened_at - held));
+        let began =
+            self.series.get(resource).and_then(Tracked::began_at).filter(|_| self.rules.open.span.milliseconds > 0);
+        let began = began.and_then(DateTime::from_timestamp_millis);
         // The problem may be older than the first measurement.
         began.map(|began| format!(" It began at {} or earlier.", time(began))).unwrap_or_default()
     }
@@ -250,7 +267,9 @@ impl Detector for Threshold {
 
     fn inputs(&self) -> Inputs {
         let list = self.list.into_iter().flat_map(List::metrics).chain(self.refinements.exemption);
-        Inputs::none().with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
+        let inputs =
+            if self.refinements.counts_starts { Inputs::none().with_marker(Restarts::METRIC) } else { Inputs::none() };
+        inputs.with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

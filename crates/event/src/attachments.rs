@@ -7,7 +7,8 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Severity, Stability};
+use crate::facts::ProblemTimes;
+use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Reading, Severity, Stability};
 
 /// The attachments that are in the JSON form, and so survive a restart.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -43,6 +44,9 @@ pub struct Saved {
     /// Whether the value is back within its limit, but not for long enough to close the issue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub within_limit: bool,
+    /// When the problem began, and when it was last seen.
+    #[serde(flatten)]
+    pub times: ProblemTimes,
     /// The worst state of an own issue that has recovered or closed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<Arc<WorstState>>,
@@ -55,7 +59,7 @@ pub struct Saved {
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WorstState {
     /// Its severity.
     pub severity: Severity,
@@ -63,6 +67,9 @@ pub struct WorstState {
     pub summary: String,
     /// Its cause.
     pub cause: String,
+    /// Its value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<Reading>,
 }
 
 /// The times of an event by the router's steady clock.

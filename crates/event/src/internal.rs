@@ -2,6 +2,7 @@
 
 pub use crate::attachments::{Saved, SteadyTimes, WorstState};
 pub use crate::encoded_labels::EncodedLabels;
+pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
@@ -18,6 +19,7 @@ pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 pub use crate::trace::{Resolution, Trace};
+pub use crate::wording::{has_same_counts, has_same_wording};
 use crate::{IssueEvent, IssueKey, Labels, Name, Resource, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
@@ -144,10 +146,6 @@ pub fn configured_resource(key: &IssueKey) -> Option<Resource> {
 /// The metric that marks a series which the last response of its target had, and this one lacks. It has the resource and the
 /// labels of that series, and its metric in the label [`METRIC_LABEL`].
 pub const SERIES_ENDED: &str = "tidegate.series_ended";
-/// The metric whose labels `runs_on` and `authentication` select the commands in the remedies for a cluster.
-pub const PLATFORM: &str = "tidegate.platform";
-/// The metric whose label `text` has the advice on the setup of a cluster, one piece in each line.
-pub const ADVICE: &str = "tidegate.advice";
 /// The label with the metric of a series that has [ended](SERIES_ENDED).
 pub const METRIC_LABEL: &str = "__name__";
 
@@ -164,13 +162,12 @@ pub fn desaturate(value: f64) -> f64 {
 /// The start of the names of the essential metrics.
 pub const ESSENTIAL_PREFIX: &str = "tidegate.essential.";
 
-/// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
-/// series or of a gap.
+/// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a payload, or the end of a series or a gap.
 #[inline]
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
     sample.audience == Audience::Detectors
         || sample.value().abs() >= f64::MAX
-        || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM | ADVICE)
+        || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY)
 }
 
 /// Returns whether a metric is in a namespace that the router reads for ratios, essential metrics and the status page.

@@ -2,9 +2,11 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::attachments::{Saved, Transient, WorstState};
+use crate::facts::ProblemTimes;
 use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
@@ -282,6 +284,10 @@ struct Wire {
     #[serde(default)]
     within_limit: bool,
     #[serde(default)]
+    began_at: Option<DateTime<Utc>>,
+    #[serde(default)]
+    last_seen_at: Option<DateTime<Utc>>,
+    #[serde(default)]
     problem: Option<WorstState>,
     #[serde(default)]
     moved: bool,
@@ -325,6 +331,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             notes: wire.notes,
             reason: wire.reason,
             within_limit: wire.within_limit,
+            times: ProblemTimes { began_at: wire.began_at, last_seen_at: wire.last_seen_at },
             problem: wire.problem.map(Arc::new),
             moved: wire.moved,
             waits_for_streams: wire.waits_for_streams,

@@ -45,6 +45,7 @@ mod encoded_labels;
 mod error;
 mod event;
 mod event_json;
+mod facts;
 mod fields;
 mod group;
 mod guide;
@@ -62,6 +63,7 @@ mod nearest;
 mod node_name;
 mod notification;
 mod origin;
+mod payload;
 mod plain;
 mod resource;
 mod resource_labels;
@@ -72,6 +74,7 @@ mod stability;
 mod supply;
 mod trace;
 mod views;
+mod wording;
 
 #[doc(hidden)]
 pub mod address;

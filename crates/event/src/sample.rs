@@ -1,8 +1,12 @@
+use std::any::Any;
+use std::fmt::Debug;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use crate::payload::AnyPayload;
 use crate::{ClusterState, ClusterViews, EventError, EventErrorKind, Labels, Name, Resource, time};
 
 /// The kind of a metric, which defines how to read consecutive values.
@@ -41,9 +45,8 @@ pub struct Sample {
     #[doc(hidden)]
     #[serde(skip)]
     pub audience: Audience,
-    /// A sample carries it because `Signal` is exhaustive, so that a new variant would break programs.
     #[serde(skip)]
-    cluster_state: Option<Arc<ClusterState>>,
+    payload: Option<Arc<AnyPayload>>,
 }
 
 /// The receivers of a sample. A source can send a series under one name to detectors, and under another to sinks.
@@ -99,33 +102,53 @@ impl Sample {
             kind: None,
             at: time::truncate(at),
             audience: Audience::All,
-            cluster_state: None,
+            payload: None,
         })
     }
 
-    pub(crate) fn of_cluster(state: Arc<ClusterState>, views: &ClusterViews) -> Self {
+    /// Creates a sample that carries a typed value from a source to detectors. No sink receives it.
+    pub fn carrying<T>(name: impl Into<Name>, resource: Resource, payload: T, at: DateTime<Utc>) -> Self
+    where
+        T: Any + Debug + PartialEq + Send + Sync + RefUnwindSafe,
+    {
         Self {
-            name: ClusterState::METRIC.into(),
-            resource: views.resource.clone(),
+            name: name.into(),
+            resource,
             labels: Labels::new(),
             value: 1.0,
             unit: "1".into(),
             kind: None,
-            at: time::truncate(views.at),
+            at: time::truncate(at),
             audience: Audience::Detectors,
-            cluster_state: Some(state),
+            payload: Some(Arc::new(AnyPayload(Box::new(payload)))),
         }
+    }
+
+    /// Returns the value that it [carries](Self::carrying), if that has the type `T`.
+    #[inline]
+    pub fn payload<T: Any>(&self) -> Option<&T> {
+        self.payload.as_ref()?.get()
+    }
+
+    /// Returns whether it [carries](Self::carrying) a value, and so is no measurement.
+    pub fn has_payload(&self) -> bool {
+        self.payload.is_some()
+    }
+
+    pub(crate) fn of_cluster(state: Arc<ClusterState>, views: &ClusterViews) -> Self {
+        Self::carrying(ClusterState::METRIC, views.resource.clone(), state, views.at)
     }
 
     /// Returns the state that a sample of [`ClusterState::METRIC`] carries.
     #[inline]
     pub fn cluster_state(&self) -> Option<&Arc<ClusterState>> {
-        self.cluster_state.as_ref()
+        self.payload()
     }
 
     /// Returns that state for a change, such as [`ClusterState::rename`].
     pub fn cluster_state_mut(&mut self) -> Option<&mut ClusterState> {
-        self.cluster_state.as_mut().map(Arc::make_mut)
+        let own = Arc::new(AnyPayload(Box::new(Arc::clone(self.cluster_state()?))));
+        Arc::get_mut(self.payload.insert(own))?.get_mut::<Arc<ClusterState>>().map(Arc::make_mut)
     }
 
     /// Sets the labels.

@@ -6,7 +6,7 @@ use std::slice;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::kinds::charts;
-use tidegate_event::figure::{span, time};
+use tidegate_event::figure::{reading, span, time};
 use tidegate_event::{IssueEvent, text};
 use tidegate_router::{Course, Evidence, Mute, Records, RouterError, StoryEntry, TimelineEntry, TimelineKind};
 
@@ -43,7 +43,11 @@ impl PostMortem {
         mutes: &[Mute],
         now: DateTime<Utc>,
     ) -> Result<Self, RouterError> {
-        let recap = records.recaps(&[last.episode]).await?.remove(&last.episode).unwrap_or_default();
+        let mut recap = records.recaps(&[last.episode]).await?.remove(&last.episode).unwrap_or_default();
+        if !last.is_closed() && recap.worst.is_some() {
+            // The current value may not be saved yet.
+            recap.observe(&IssueEvent { at: now, ..last.clone() });
+        }
         let cluster = last.key.resource().cluster.as_deref().unwrap_or_default();
         Ok(Self {
             worst_at: recap.worst.as_ref().map(|worst| worst.at),
@@ -70,10 +74,21 @@ impl PostMortem {
     fn write_summary(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { last, worst, evidence, .. } = self;
         let duration = span(self.end() - last.opened_at);
+        let lasted = last.duration_until(self.now);
         let versions: BTreeSet<_> =
             evidence.nodes.iter().chain(&evidence.changes).filter_map(|node| node.version.as_deref()).collect();
         let facts = [
             ("Highest severity", worst.severity.to_string()),
+            ("Began", time(last.began_at())),
+            ("Last seen", last.last_seen_at().map(time).unwrap_or_default()),
+            ("Duration", if lasted.is_zero() { String::new() } else { span(lasted) }),
+            (
+                "Worst value",
+                worst
+                    .value()
+                    .map(|value| format!("{}: {}", charts::title_in(last, &value.name), reading(value)))
+                    .unwrap_or_default(),
+            ),
             ("Opened", time(last.opened_at)),
             (
                 "Resolved",
@@ -89,7 +104,7 @@ impl PostMortem {
             if last.is_closed() {
                 ("At its end", format!("{} ({})", last.cause, time(last.at)))
             } else {
-                ("Last alert", last.cause.clone())
+                ("Latest state", last.cause.clone())
             },
             ("Recipients", self.recipients.clone()),
             ("Cluster writes", evidence.writes.as_ref().and_then(|writes| self.impact(writes)).unwrap_or_default()),
@@ -111,13 +126,13 @@ impl PostMortem {
         let stops = lines.iter().flat_map(|line| line.split(|(_, rate)| *rate > 0.0));
         let stops = stops.filter_map(|stop| Some((stop.first()?.0, stop.last()?.0)));
         if let Some((from, to)) = stops
-            .filter(|(from, to)| to > from && *to >= self.last.opened_at && *from <= self.end())
+            .filter(|(from, to)| to > from && *to >= self.last.began_at() && *from <= self.end())
             .max_by_key(|(from, to)| *to - *from)
         {
             return Some(format!("zero from {} to {} (at least {})", time(from), time(to), span(to - from)));
         }
         let during: Vec<_> =
-            lines.into_iter().flatten().filter(|(at, _)| (self.last.opened_at..=self.end()).contains(at)).collect();
+            lines.into_iter().flatten().filter(|(at, _)| (self.last.began_at()..=self.end()).contains(at)).collect();
         let mut range = [f64::min, f64::max]
             .map(|select| writes.text(during.iter().map(|(_, rate)| *rate).reduce(select).unwrap_or_default()))
             .to_vec();
@@ -131,7 +146,7 @@ impl PostMortem {
     }
 
     fn write_timeline(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let is_early = |at: DateTime<Utc>| self.last.opened_at - at > BEFORE;
+        let is_early = |at: DateTime<Utc>| self.last.began_at() - at > BEFORE;
         let is_late = |at: DateTime<Utc>| at - self.end() > AFTER;
         let of_kind = |kind| self.timeline.iter().filter(move |entry| entry.kind == kind);
         let ends: std::collections::BTreeMap<_, _> =
@@ -181,7 +196,7 @@ impl PostMortem {
     }
 
     fn write_log(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        writeln!(f, "\n## Log around the start\n")?;
+        writeln!(f, "\n## Log lines\n")?;
         if self.evidence.lines.is_empty() {
             writeln!(f, "No log lines were saved with this issue.")?;
         }

@@ -61,6 +61,12 @@ pub struct Problem {
     /// When its issue opened.
     #[serde(serialize_with = "optional_time")]
     pub opened_at: Option<DateTime<Utc>>,
+    /// When it was first measured.
+    #[serde(serialize_with = "optional_time")]
+    pub began_at: Option<DateTime<Utc>>,
+    /// When it was last seen; `None` while each measurement shows it.
+    #[serde(serialize_with = "optional_time")]
+    pub last_seen_at: Option<DateTime<Utc>>,
     /// The measured values, in sentences.
     pub cause: Option<String>,
     /// The recommended action.
@@ -111,6 +117,8 @@ impl Problem {
             muted: false,
             episode: Some(issue.episode),
             opened_at: Some(issue.opened_at),
+            began_at: Some(issue.began_at()),
+            last_seen_at: issue.last_seen_at(),
             cause: Some(issue.cause.clone()),
             remedy: Some(issue.remedy.clone()),
         }
@@ -128,6 +136,8 @@ impl Problem {
             muted: false,
             episode: None,
             opened_at: None,
+            began_at: None,
+            last_seen_at: None,
             cause: None,
             remedy: None,
         }

@@ -7,13 +7,13 @@ use tidegate_delivery::Course;
 use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Variation};
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
 use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
-use tidegate_event::internal::ADVICE;
 use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use clusters::Clusters;
 pub use figures::{ClusterFigures, DailyPoint, VolumeFigures};
 use gossip::{Gossip, Pauses};
+use recent_lines::RecentLines;
 use series::Series;
 use traces::Traces;
 
@@ -23,6 +23,7 @@ mod days;
 mod figures;
 mod gossip;
 mod meters;
+pub(crate) mod recent_lines;
 mod record;
 mod series;
 #[cfg(test)]
@@ -49,6 +50,8 @@ const SWEEP: TimeDelta = TimeDelta::minutes(1);
 #[derive(Debug, Clone, Default)]
 pub struct Readings {
     state: Arc<Mutex<State>>,
+    /// They are here because a reload passes the readings to the next router.
+    lines: Arc<Mutex<RecentLines>>,
 }
 
 /// The state of a node.
@@ -263,6 +266,9 @@ impl Readings {
 
     /// Removes the readings of a resource, except for those of the `kept` resources in it.
     pub(crate) fn remove(&self, resource: &Resource, kept: &[&Resource]) {
+        if let (Resource { cluster: Some(cluster), node: None, part: None }, []) = (resource, kept) {
+            self.recent_lines().remove_cluster(cluster);
+        }
         let is_removed = |other: &Resource| resource.covers(other) && !kept.iter().any(|kept| kept.covers(other));
         let mut state = self.lock();
         state.nodes.retain(|cluster, node, _| !is_removed(&node_resource(cluster, node)));
@@ -301,10 +307,13 @@ impl Readings {
     pub(crate) fn add(&self, sample: &Sample) {
         if let Some(metric) = index(&sample.name) {
             self.lock().add(metric, sample);
-        } else if Consumers::has_metric(&sample.name) || matches!(&*sample.name, CONSUMER_LAG | FAILED_CALLS) {
+        } else if matches!(&*sample.name, CONSUMER_LAG | FAILED_CALLS) {
+            self.lock().traces.observe(sample);
+        } else if Consumers::has_metric(&sample.name) {
             let State { consumers, traces, .. } = &mut *self.lock();
-            consumers.observe(sample);
-            traces.observe(sample, consumers);
+            if let Some((consumer, figure)) = consumers.observe(sample) {
+                traces.add_figure(consumer, figure, sample);
+            }
         } else if &*sample.name == ClusterConsensus::INTERVAL_METRIC {
             self.lock().set_gossip_interval(sample);
         } else if let Some(input) = FigureInput::of(sample) {
@@ -313,9 +322,13 @@ impl Readings {
             if matches!(input, FigureInput::WrittenEvents(_)) {
                 state.traces.add_written(sample);
             }
-        } else if &*sample.name == ADVICE {
-            self.lock().clusters.set_advice(sample);
+        } else if let Some(advice) = sample.payload() {
+            self.lock().clusters.set_advice(advice, sample);
         }
+    }
+
+    pub(crate) fn recent_lines(&self) -> MutexGuard<'_, RecentLines> {
+        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{Tracker, writer};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, RuleStatus};
-use tidegate_event::internal::LOGS_READABLE;
+use tidegate_event::internal::{LOGS_READABLE, set_times};
 use tidegate_event::{Event, IssueEvent, Labels, LogRecord, Name, Resource, Signal};
 
 use self::builder::Settings;
@@ -105,7 +105,7 @@ impl LogRule {
             if let Some(now) = now
                 && let Some(condition) = node.open(resource, now, settings)
             {
-                findings.push(finding(settings, resource, condition, now));
+                findings.push(finding(settings, resource, node, condition, now));
             }
         });
     }
@@ -172,7 +172,7 @@ impl Detector for LogRule {
                 node.set_clock(now);
             }
             let condition = node.tick(resource, now, elapsed, settings);
-            findings.extend(condition.map(|condition| finding(settings, resource, condition, now)));
+            findings.extend(condition.map(|condition| finding(settings, resource, node, condition, now)));
             // Each tick checks each node.
             node.is_needed(now, settings).then_some(i64::MIN)
         });
@@ -213,6 +213,8 @@ fn is_same(one: &Resource, other: &Resource) -> bool {
     addresses(one) == addresses(other) || one == other
 }
 
-fn finding(settings: &Settings, resource: &Resource, condition: Condition, now: DateTime<Utc>) -> Finding {
-    Finding::new(settings.alert.key(resource.clone(), &Labels::new()), condition, now)
+fn finding(settings: &Settings, resource: &Resource, node: &Node, condition: Condition, now: DateTime<Utc>) -> Finding {
+    let mut key = settings.alert.key(resource.clone(), &Labels::new());
+    set_times(&mut key, node.times());
+    Finding::new(key, condition, now)
 }

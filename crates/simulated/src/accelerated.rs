@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::Variation;
 use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus};
-use tidegate_event::internal::Trace;
+use tidegate_event::internal::{Trace, map_times};
 use tidegate_event::{Event, IssueEvent, Resource, Signal};
 
 use crate::cluster::Inner;
@@ -67,6 +67,7 @@ impl<D: Detector> Accelerated<D> {
 
     fn convert_back(&self, findings: &mut [Finding]) {
         for finding in findings {
+            map_times(&mut finding.key, |at| self.cluster.scale.real_time(at));
             finding.at = self.cluster.scale.real_time(finding.at);
         }
     }
@@ -178,6 +179,7 @@ fn simulated(signal: &Signal, scale: Scale) -> Signal {
         Signal::Event(Event::Issue(issue)) => {
             convert(&mut issue.opened_at);
             convert(&mut issue.at);
+            map_times(&mut issue.key, |at| scale.simulated_time(at));
         }
         Signal::Views(views) => convert(&mut views.at),
         Signal::Gap { .. } | Signal::Retired { .. } | Signal::Restored { .. } => {}

@@ -47,6 +47,8 @@ async fn one_source_feeds_dashboards_and_the_essential_set() {
 
     assert!(sent().iter().all(|(name, _)| name.starts_with("tidegate.essential.")), "{:?}", sent());
     assert!(!has_received(&all, "essential") && !has_received(&some, "_sys_load_avg"));
+    assert_eq!([".live_nodes", ".open_issues"].map(count), [1, 4]);
+    assert!(sent().len() < 100, "three nodes have {} series", sent().len());
     let cost = format!("about ${:.2} a month", sent().len() as f64 * 0.3);
     assert_contains(&probe, &[&format!("{} series, which cost {cost}", sent().len())]);
     assert_contains(&get(&agent.address(), "/integrations").await.body, &[&cost]);

@@ -29,6 +29,9 @@ pub struct Evidence {
     /// Their later states, oldest first.
     pub changes: Vec<NodeRecord>,
     pub lines: Vec<LogRecord>,
+    /// The only source of those lines, for a rule on a log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub log_source: Option<Name>,
 }
 
 /// A new diagnosis of an open issue.

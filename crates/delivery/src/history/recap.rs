@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_detect::kinds::charts::magnitude;
+use tidegate_event::internal::{has_same_wording, magnitude};
 use tidegate_event::{EpisodeId, IssueEvent, Name, Origin, Reading, Severity, time};
 use tidegate_store::{Space, StateStore, StoreError};
 
@@ -120,6 +120,11 @@ impl Recap {
 }
 
 impl Worst {
+    /// Returns the worst value.
+    pub fn value(&self) -> Option<&Reading> {
+        magnitude(&self.evidence)
+    }
+
     fn of(issue: &IssueEvent) -> Self {
         Self {
             at: issue.at,
@@ -140,10 +145,10 @@ impl Worst {
         if let Some(group) = issue.key.group() {
             return group.firing > self.firing;
         }
-        let is_measured = !issue.stale && !issue.is_recovered();
-        let readings = magnitude(&self.evidence).zip(magnitude(&issue.evidence));
-        let Some((worst, next)) = readings.filter(|(worst, next)| is_measured && worst.name == next.name) else {
-            return false;
+        let Some(next) = issue.value().filter(|_| !issue.stale && !issue.is_recovered()) else { return false };
+        let Some(worst) = self.value().filter(|worst| worst.name == next.name) else {
+            // The value may have been unknown at first.
+            return self.value().is_none() && has_same_wording(&self.summary, &issue.summary);
         };
         if worst.limit.is_some_and(|limit| worst.value < limit) {
             next.value < worst.value

@@ -11,15 +11,19 @@ use crate::history::Attempt;
 /// Limits the dead letters and the history of an integration by age, number and size.
 #[derive(Debug)]
 pub struct Retention {
-    dead_letters: Shelf,
-    history: Shelf,
+    dead_letters: RetentionIndex,
+    history: RetentionIndex,
 }
 
 impl Default for Retention {
     fn default() -> Self {
         Self {
-            dead_letters: Shelf::new(Limits { age: TimeDelta::days(30), groups: 10_000, bytes: 64 * 1024 * 1024 }),
-            history: Shelf::new(Limits { age: TimeDelta::days(7), groups: 10_000, bytes: 16 * 1024 * 1024 }),
+            dead_letters: RetentionIndex::new(Limits {
+                age: TimeDelta::days(30),
+                groups: 10_000,
+                bytes: 64 * 1024 * 1024,
+            }),
+            history: RetentionIndex::new(Limits { age: TimeDelta::days(7), groups: 10_000, bytes: 16 * 1024 * 1024 }),
         }
     }
 }
@@ -33,9 +37,7 @@ impl Retention {
     /// Adds the records that exist at the start.
     pub(crate) fn restore(&mut self, space: Space, records: &[(String, Bytes)]) {
         for (key, bytes) in records {
-            // An unreadable record counts as the oldest.
-            let at = serde_json::from_slice::<Kept>(bytes).map_or(DateTime::<Utc>::MIN_UTC, |kept| kept.at);
-            self.note(space, key, bytes.len(), at);
+            self.note(space, key, bytes.len(), saved_at(bytes));
         }
     }
 
@@ -71,7 +73,12 @@ impl Retention {
     }
 }
 
-/// The time in both kinds of records.
+/// Returns the time of a record. An unreadable one counts as the oldest.
+pub(super) fn saved_at(record: &[u8]) -> DateTime<Utc> {
+    serde_json::from_slice::<Kept>(record).map_or(DateTime::<Utc>::MIN_UTC, |kept| kept.at)
+}
+
+/// The time in each kind of record.
 #[derive(Debug, Deserialize)]
 struct Kept {
     #[serde(with = "time")]
@@ -79,15 +86,15 @@ struct Kept {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Limits {
-    age: TimeDelta,
-    groups: usize,
-    bytes: usize,
+pub(super) struct Limits {
+    pub(super) age: TimeDelta,
+    pub(super) groups: usize,
+    pub(super) bytes: usize,
 }
 
 /// Groups of records, by the time of their last record.
 #[derive(Debug)]
-struct Shelf {
+pub(super) struct RetentionIndex {
     limits: Limits,
     groups: HashMap<String, Group, foldhash::fast::FixedState>,
     order: BTreeSet<(DateTime<Utc>, String)>,
@@ -102,13 +109,13 @@ struct Group {
     bits: u32,
 }
 
-impl Shelf {
-    fn new(limits: Limits) -> Self {
+impl RetentionIndex {
+    pub(super) fn new(limits: Limits) -> Self {
         Self { limits, groups: HashMap::default(), order: BTreeSet::new(), bytes: 0 }
     }
 
     /// Adds a record. The size of a record that it replaces is unknown, so the average of the group is used.
-    fn note(&mut self, name: &str, bit: u32, bytes: usize, at: DateTime<Utc>) {
+    pub(super) fn note(&mut self, name: &str, bit: u32, bytes: usize, at: DateTime<Utc>) {
         let group = self.groups.entry(name.to_owned()).or_insert(Group { at, bytes: 0, bits: 0 });
         let count = group.bits.count_ones().max(1) as usize;
         let replaced = if group.bits & bit == bit { group.bytes / count } else { 0 };
@@ -119,7 +126,7 @@ impl Shelf {
     }
 
     /// Removes a group.
-    fn forget(&mut self, group: &str) {
+    pub(super) fn forget(&mut self, group: &str) {
         if let Some(Group { at, bytes, .. }) = self.groups.remove(group) {
             self.order.remove(&(at, group.to_owned()));
             self.bytes -= bytes;
@@ -127,7 +134,7 @@ impl Shelf {
     }
 
     /// Removes the groups above the limits, and returns them with their bits.
-    fn expire(&mut self, now: DateTime<Utc>) -> Vec<(String, u32)> {
+    pub(super) fn expire(&mut self, now: DateTime<Utc>) -> Vec<(String, u32)> {
         let mut expired = Vec::new();
         while let Some((at, _)) = self.order.first()
             && (now.signed_duration_since(at) > self.limits.age
@@ -152,13 +159,13 @@ mod tests {
         DateTime::from_timestamp(1_700_000_000 + seconds, 0).expect("a date of this century")
     }
 
-    fn shelf(groups: usize, bytes: usize) -> Shelf {
-        Shelf::new(Limits { age: TimeDelta::seconds(100), groups, bytes })
+    fn index(groups: usize, bytes: usize) -> RetentionIndex {
+        RetentionIndex::new(Limits { age: TimeDelta::seconds(100), groups, bytes })
     }
 
     #[test]
     fn the_longest_untouched_go_first_by_age_number_and_bytes() {
-        let mut by_number = shelf(2, 1_000);
+        let mut by_number = index(2, 1_000);
         for (second, group) in [(0, "a"), (1, "b"), (2, "a"), (3, "c")] {
             by_number.note(group, 0, 10, at(second));
         }
@@ -168,7 +175,7 @@ mod tests {
         assert_eq!(by_number.expire(at(102)), [], "none is older than its age");
         assert_eq!(names(by_number.expire(at(103))), ["a"]);
 
-        let mut by_bytes = shelf(10, 25);
+        let mut by_bytes = index(10, 25);
         for (second, group) in [(0, "a"), (1, "b"), (2, "c")] {
             by_bytes.note(group, 0, 10, at(second));
         }
@@ -213,7 +220,7 @@ mod tests {
 
     #[test]
     fn records_that_are_replaced_count_once() {
-        let mut shelf = shelf(10, 1_000);
+        let mut shelf = index(10, 1_000);
         for second in 0..100 {
             shelf.note("episode", 1 << (second % 4), 10, at(second));
             shelf.note("letter", 0, 10, at(second));

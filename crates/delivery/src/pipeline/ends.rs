@@ -20,6 +20,9 @@ pub(super) struct Ends {
     /// The time of the end that closes the group. A member that fires resets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     last_at: Option<DateTime<Utc>>,
+    /// When the problem of a closed member was last seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) last_seen_at: Option<DateTime<Utc>>,
     /// Whether a member of the last event has moved to other recipients.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_moved: bool,
@@ -56,6 +59,7 @@ impl Ends {
             self.alerts.push_front(group_text::ended(member));
             self.alerts.truncate(most);
         }
+        self.last_seen_at = self.last_seen_at.max(member.last_seen_at());
         self.last_at = last_at;
         self.has_changed = true;
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::set_within_limit;
+use tidegate_event::internal::{ProblemTimes, map_times, set_times, set_within_limit};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
 use tidegate_sink::Keeps;
 
@@ -191,7 +191,9 @@ impl Group {
         if let Some(last) = &mut self.last {
             last.at = time::truncate(last.at + step);
             last.opened_at = time::truncate(last.opened_at + step);
+            map_times(&mut last.key, |at| at + step);
         }
+        self.ends.last_seen_at = self.ends.last_seen_at.map(|at| at + step);
     }
 
     /// Returns the progress of its last event.
@@ -349,7 +351,19 @@ impl Group {
             event.opened_at =
                 starts.chain(self.ends.alerts.iter().map(|ended| ended.starts_at)).fold(now, DateTime::min);
         }
+        set_times(&mut event.key, self.times(event.opened_at));
         event
+    }
+
+    /// Returns the times from the first problem of a member to the last.
+    fn times(&self, opened_at: DateTime<Utc>) -> ProblemTimes {
+        let began_at =
+            self.members.firing().map(IssueEvent::began_at).chain(self.last.as_ref().map(IssueEvent::began_at)).min();
+        let latest = self
+            .members
+            .firing()
+            .try_fold(self.ends.last_seen_at, |latest, member| Some(latest.max(Some(member.last_seen_at()?))));
+        ProblemTimes { began_at: began_at.filter(|at| *at < opened_at), last_seen_at: latest.flatten() }
     }
 
     /// Lets the outbox send the last event, at once.

@@ -1,13 +1,16 @@
 //! The alerts about a round of gossip.
 
+use std::time::Duration;
+
 use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
 use super::commits::Commits;
 use super::fault::NodeFault;
 use super::{ConsensusCheck, edits};
 use crate::IssueDetails;
+use crate::clock::to_ms;
 use crate::figure::capitalized;
-use crate::kinds::metrics::COMMIT_WAIT;
+use crate::kinds::metrics::{COMMIT_WAIT, RECENT_STARTS, WRITER_BLOCKED};
 
 /// Writes the alerts of one round.
 pub(super) struct Alerts<'a> {
@@ -54,7 +57,13 @@ impl Alerts<'_> {
         if let Some(edit) = self.state.node(node).and_then(|node| edits::if_retired(node, self.state)) {
             remedy = format!("{remedy} {edit}");
         }
-        self.details(&summary, fault.cause(node), &remedy)
+        let mut details = self.details(&summary, fault.cause(node), &remedy);
+        details.evidence.extend(match fault {
+            NodeFault::Restarting { starts } => Some(Reading::new(RECENT_STARTS, f64::from(*starts), "{start}")),
+            NodeFault::BlockedWriter { blocked } => Some(Reading::new(WRITER_BLOCKED, (blocked / 1_000) as f64, "s")),
+            _ => None,
+        });
+        details
     }
 
     /// Returns the alert about a fault that belongs to no node.
@@ -79,4 +88,10 @@ impl Alerts<'_> {
             .with_remedy(self.remedy.cloned().unwrap_or_else(|| remedy.into()))
             .with_evidence(self.check.evidence())
     }
+}
+
+/// Returns the milliseconds for which the source has waited for a write before it reported the fault.
+pub(super) fn waited(details: &IssueDetails) -> i64 {
+    let wait = details.evidence.iter().find(|reading| matches!(&*reading.name, COMMIT_WAIT | WRITER_BLOCKED));
+    wait.and_then(|wait| Duration::try_from_secs_f64(wait.value).ok()).map_or(0, to_ms)
 }

@@ -260,14 +260,14 @@ impl Assessed {
         let is_confirmed = std::mem::take(&mut self.scope.is_loss_confirmed);
         if self.lines.iter().any(|line| line.is_lost) {
             self.is_cleared = false;
-            return is_confirmed.then(|| loss_sample(name, &self.lines, now))?;
+            return is_confirmed.then(|| loss_sample(name, &self.lines, now));
         }
         // After a start, a saved loss has no line until its node responds.
         if self.is_cleared || self.scope.parts.values().any(|part| !part.lost.is_empty()) {
             return None;
         }
         self.is_cleared = true;
-        loss_sample(name, &[], now)
+        Some(loss_sample(name, &[], now))
     }
 }
 

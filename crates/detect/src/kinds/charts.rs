@@ -12,6 +12,8 @@ pub const WRITES: &str = "tidegate.writes";
 pub const LIVE_NODES: &str = "tidegate.live_nodes";
 /// The distance from a subscription's checkpoint to its last event.
 pub const BACKLOG: &str = "tidegate.subscription_backlog";
+/// The backlog in the evidence of a consumer that has stopped.
+pub(crate) const STALL_BACKLOG: &str = "tidegate.stall_backlog";
 /// The number of a subscription's parked messages.
 pub const PARKED: &str = "kurrentdb.persistent_sub_parked_messages";
 /// The share of the log that a projection has read.
@@ -24,6 +26,7 @@ const TITLES: &[(&str, &str)] = &[
     (COMMIT_WAIT, "wait for a commit"),
     (CONSUMER_LAG, "lag"),
     (BACKLOG, "backlog"),
+    (STALL_BACKLOG, "backlog"),
     (FAILED_CALLS, "share of failed calls"),
     (GC_PAUSE, "longest pause"),
     (REPLICATION_LAG, "replication lag"),
@@ -67,7 +70,7 @@ pub fn subject(issue: &IssueEvent) -> Option<(Resource, &str)> {
     let resource = issue.key.resource();
     let cluster = || Resource { cluster: resource.cluster.clone(), ..Resource::new() };
     let metric = match Kind::of(&issue.key).map_or("", |kind| kind.name) {
-        "cluster-unavailable" if magnitude(&issue.evidence).is_some() => return Some((cluster(), COMMIT_WAIT)),
+        "cluster-unavailable" if issue.value().is_some() => return Some((cluster(), COMMIT_WAIT)),
         "cluster-unavailable"
         | "cluster-consensus"
         | "events-lost"
@@ -88,6 +91,5 @@ pub fn subject(issue: &IssueEvent) -> Option<(Resource, &str)> {
 
 /// Returns the reading that shows how bad a problem is. Without a threshold, a higher value is worse.
 pub fn magnitude(readings: &[Reading]) -> Option<&Reading> {
-    let grows = |reading: &&Reading| &*reading.name == COMMIT_WAIT || reading.name.ends_with("backlog");
-    readings.first().filter(|first| first.limit.is_some()).or_else(|| readings.iter().find(grows))
+    tidegate_event::internal::magnitude(readings)
 }

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::internal::{Kind, PLATFORM, Pod, nodes};
+use tidegate_event::internal::{Kind, Pod, nodes};
 use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
 
+use super::payloads::Deployment;
 use crate::remedy::shell_word;
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
@@ -22,19 +23,16 @@ pub(crate) struct Platforms(BTreeMap<Option<Name>, Platform>);
 
 #[derive(Debug, Clone, Default)]
 struct Platform {
-    runs_on: Option<Name>,
+    deployment: Deployment,
     /// The name of the service, if all nodes have the same.
     service: Option<&'static str>,
-    uses_token: bool,
 }
 
 impl Platforms {
     #[inline]
     pub(crate) fn observe(&mut self, sample: &Sample) {
-        if *sample.name == *PLATFORM {
-            let platform = self.0.entry(sample.resource.cluster.clone()).or_default();
-            platform.runs_on = sample.labels.value("runs_on").cloned();
-            platform.uses_token = sample.labels.value("authentication").is_some_and(|method| &**method == "token");
+        if let Some(deployment) = sample.payload() {
+            self.0.entry(sample.resource.cluster.clone()).or_default().deployment = *deployment;
         }
     }
 
@@ -54,7 +52,7 @@ impl Platforms {
         for (general, own) in [LOG, STATUS, START].into_iter().zip(platform.commands(issue).into_iter().flatten()) {
             text = text.replace(general, &own);
         }
-        if platform.uses_token {
+        if platform.deployment.uses_token {
             text = text.replace("curl -u admin", "curl --oauth2-bearer \"$ADMIN_TOKEN\"");
         }
         (text != remedy).then(|| text.into())
@@ -68,12 +66,12 @@ impl Platform {
             [node] => Some(&**node),
             _ => None,
         };
-        Some(match self.runs_on.as_deref() {
+        Some(match self.deployment.runs_on {
             // The name of a container rarely follows from its address.
-            Some("docker") => {
+            "docker" => {
                 ["docker logs -n 5000 CONTAINER 2>&1", "docker ps -a", "docker start CONTAINER"].map(str::to_owned)
             }
-            Some("kubernetes") => {
+            "kubernetes" => {
                 let pod = node.and_then(Pod::of).map_or_else(|| "POD".to_owned(), kubectl_arguments);
                 // The error is in the log of the former container.
                 let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
@@ -112,10 +110,14 @@ mod tests {
     use super::*;
     use crate::test_util::{at, cluster, leader, node};
 
-    fn adapted(runs_on: &str, versions: &[&str], address: &str, remedy: &str) -> String {
+    fn adapted(runs_on: &'static str, versions: &[&str], address: &str, remedy: &str) -> String {
         let mut platforms = Platforms::default();
-        let sample = Sample::new(PLATFORM, cluster(), 1.0, "1", at(0)).unwrap();
-        platforms.observe(&sample.with_labels([("runs_on", runs_on)].into_iter().collect()));
+        platforms.observe(&Sample::carrying(
+            Deployment::METRIC,
+            cluster(),
+            Deployment { runs_on, uses_token: false },
+            at(0),
+        ));
         let member = |version: &&str| Member {
             details: vec![Detail { name: Detail::VERSION.into(), value: (*version).into() }],
             ..leader("a")

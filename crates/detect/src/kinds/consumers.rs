@@ -8,14 +8,15 @@ use tidegate_event::{Name, Resource, Sample};
 use super::Trend;
 use super::metrics::CONSUMER_COUNT;
 use crate::by_cluster::ByCluster;
-use crate::stalled::MIN_CHECKPOINT;
-use crate::stalled::metrics::{DELETED, Role, role};
+use crate::consumer_reading::{Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT};
 use crate::{LagReading, list};
 
-/// The limit for the memory: about 25 MB.
+/// The limit for the memory: about 35 MB.
 const MAX_CONSUMERS: usize = 50_000;
 /// How long a consumer without new data is listed.
 const KEEP: TimeDelta = TimeDelta::hours(1);
+
+const STATUS: &str = "kurrentdb.projection_status";
 
 /// The stream of a subscription, and the name.
 type Key = (Option<Name>, Name);
@@ -56,9 +57,8 @@ pub struct ConsumerStatus {
     pub is_backlog_in_bytes: bool,
     /// The change of the backlog per second, over the last two to four minutes. Needs two measurements.
     pub backlog_change: Option<f64>,
-    /// The positions in the measurement of the time `at`.
-    checkpoint: Option<f64>,
-    last_known: Option<f64>,
+    /// The measurement of the time `at`.
+    reading: ConsumerReading,
     trend: Trend<120>,
     /// The time of the last list that had it.
     listed_at: Option<DateTime<Utc>>,
@@ -73,26 +73,41 @@ impl ConsumerStatus {
         }
     }
 
-    /// Returns the backlog if the last measurement has both positions.
-    #[doc(hidden)]
-    pub fn fresh_backlog(&self) -> Option<f64> {
-        self.checkpoint.and(self.last_known).and(self.backlog)
+    fn add(&mut self, sample: &Sample) -> Option<ConsumerFigure> {
+        if self.at != sample.at {
+            self.reading = ConsumerReading::Empty;
+        }
+        self.at = sample.at;
+        self.node.clone_from(&sample.resource.node);
+        if *sample.name == *STATUS {
+            self.set_status(sample);
+        }
+        let figure = self.reading.add(sample)?;
+        match figure {
+            ConsumerFigure::Running(_) => {}
+            ConsumerFigure::Progress(share) => self.progress = share,
+            ConsumerFigure::Connections(count) => self.connections = Some(count),
+            ConsumerFigure::Parked(count) => self.parked = Some(count),
+            ConsumerFigure::Backlog(backlog) => self.set_backlog(backlog),
+        }
+        Some(figure)
     }
 
-    /// Computes the backlog once a measurement has both positions.
-    fn update_backlog(&mut self, sample: &Sample) {
-        let Some((checkpoint, end)) = self.checkpoint.zip(self.last_known) else { return };
-        self.is_backlog_in_bytes = sample.name.ends_with("_commit_position");
-        // The server reports 0 for an unknown position: a new leader has read no event, or there is no checkpoint yet.
-        let lacks_end = end == 0.0 && checkpoint > 0.0;
-        let lacks_start = self.is_backlog_in_bytes && checkpoint <= 0.0 && end > 0.0;
-        if lacks_end || lacks_start || end >= DELETED {
-            self.backlog = None;
-            self.trend = Trend::default();
-        } else {
-            let backlog = (end - checkpoint).max(0.0);
-            self.backlog = Some(backlog);
-            self.trend.add(sample.at, backlog);
+    fn set_status(&mut self, sample: &Sample) {
+        let state = sample.labels.value("status");
+        if sample.value() > 0.0 {
+            self.state = state.cloned();
+        } else if self.state.as_ref() == state {
+            self.state = None;
+        }
+    }
+
+    fn set_backlog(&mut self, backlog: Option<Backlog>) {
+        self.is_backlog_in_bytes = self.reading.subscription().is_of_all();
+        self.backlog = backlog.map(|backlog| backlog.size);
+        match self.backlog {
+            Some(size) => self.trend.add(self.at, size),
+            None => self.trend = Trend::default(),
         }
         let is_steady = self.trend.change().abs() < MIN_CHECKPOINT;
         self.backlog_change = self.trend.per_second().map(|rate| if is_steady { 0.0 } else { rate });
@@ -108,54 +123,26 @@ impl Consumers {
             || matches!(name, LagReading::METRIC | CONSUMER_COUNT)
     }
 
-    /// Returns the consumer that a sample is about.
-    pub fn find(&self, sample: &Sample) -> Option<&ConsumerStatus> {
-        self.all.get(&sample.resource.cluster, &key(sample)?)
+    /// Records a sample, and returns the figure that it completes. Ignores other metrics.
+    pub fn observe(&mut self, sample: &Sample) -> Option<(&ConsumerStatus, ConsumerFigure)> {
+        match &*sample.name {
+            LagReading::METRIC | CONSUMER_COUNT => self.observe_lag(sample),
+            name if name == STATUS || ConsumerReading::has_metric(name) => return self.observe_value(sample),
+            _ => self.observe_list(sample),
+        }
+        None
     }
 
-    /// Records a sample. Ignores those of other metrics.
-    pub fn observe(&mut self, sample: &Sample) {
-        let set: fn(&mut ConsumerStatus, &Sample) = match role(&sample.name) {
-            None if &*sample.name == "kurrentdb.projection_status" => |consumer, sample| {
-                let state = sample.labels.value("status");
-                if sample.value() > 0.0 {
-                    consumer.state = state.cloned();
-                } else if consumer.state.as_ref() == state {
-                    consumer.state = None;
-                }
-            },
-            None if matches!(&*sample.name, LagReading::METRIC | CONSUMER_COUNT) => return self.observe_lag(sample),
-            // The server reports a negative value or 0 if it has not computed the progress.
-            Some(Role::Share) => |consumer, sample| {
-                consumer.progress = Some(sample.value()).filter(|share| *share > 0.0);
-            },
-            Some(Role::Connections) => |consumer, sample| consumer.connections = Some(sample.value()),
-            Some(Role::Parked) => |consumer, sample| consumer.parked = Some(sample.value()),
-            Some(Role::Checkpoint | Role::AllCheckpoint) => |consumer, sample| {
-                consumer.checkpoint = Some(sample.value());
-                consumer.update_backlog(sample);
-            },
-            Some(Role::End) => |consumer, sample| {
-                consumer.last_known = Some(sample.value());
-                consumer.update_backlog(sample);
-            },
-            _ => return self.observe_list(sample),
-        };
-        let Some(key) = key(sample) else { return };
+    fn observe_value(&mut self, sample: &Sample) -> Option<(&ConsumerStatus, ConsumerFigure)> {
+        let key = key(sample)?;
         let create = || ConsumerStatus { stream: key.0.clone(), name: key.1.clone(), ..ConsumerStatus::default() };
-        let Some(consumer) = self.all.get_or_insert(&sample.resource.cluster, &key, create) else { return };
+        let consumer = self.all.get_or_insert(&sample.resource.cluster, &key, create)?;
         // Only a former leader can be late. An older sample of the same node shows that the clock was set back.
-        if sample.at >= consumer.at
-            || consumer.node == sample.resource.node
-            || (consumer.at - sample.at).num_minutes() > 0
-        {
-            if consumer.at != sample.at {
-                (consumer.checkpoint, consumer.last_known) = (None, None);
-            }
-            consumer.at = sample.at;
-            consumer.node.clone_from(&sample.resource.node);
-            set(consumer, sample);
-        }
+        let is_late = sample.at < consumer.at
+            && consumer.node != sample.resource.node
+            && (consumer.at - sample.at).num_minutes() == 0;
+        let figure = if is_late { None } else { consumer.add(sample) }?;
+        Some((consumer, figure))
     }
 
     fn observe_lag(&mut self, sample: &Sample) {

@@ -32,6 +32,8 @@ pub const METRICS_MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
 pub const TARGET_FAILING: &str = "tidegate.target_failing";
 /// Why it cannot be read, in the label `reason`.
 pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";
+/// 1 for a projection whose `status` should last for seconds, such as `Starting`.
+pub const TRANSITION: &str = "kurrentdb.projection_transition";
 /// 1 for a projection that reads the whole log, if it is behind most others, or has not followed a new write of a client.
 pub const MISSED_WRITE: &str = "kurrentdb.projection_missed_write";
 /// 1 while only the details of a subscription can show whether it is stalled, and the source has not read them.

@@ -68,7 +68,7 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
 }
 
 /// Returns whether an issue concerns a node. Either can have the name from a log.
-pub fn concerns(issue: &IssueKey, other: &Resource) -> bool {
+fn concerns(issue: &IssueKey, other: &Resource) -> bool {
     let Some(other_node) = other.node.as_deref() else { return false };
     let is_same = |node: &str| is_name_of(other_node, node) || is_name_of(node, other_node);
     issue.resource().cluster == other.cluster && node_names(issue).any(|node| is_same(node))

@@ -42,6 +42,8 @@ pub(super) enum Problem {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     Healthy,
+    /// The lag is below the threshold, but not for long enough.
+    Settling,
     Undecided,
     Pending(Problem),
     Confirmed(Problem),
@@ -60,6 +62,9 @@ pub(super) struct Progress {
     /// The incident of the open issue.
     #[serde(default)]
     pub(super) incident: Option<Name>,
+    /// Whether the open issue only waits to close.
+    #[serde(default)]
+    pub(super) is_settling: bool,
     #[serde(skip)]
     pub(super) pending: Option<(Problem, LagReading)>,
 }
@@ -107,8 +112,18 @@ impl Progress {
             (Verdict::Confirmed(Problem::Stopped), _) => Verdict::Confirmed(stop),
             (Verdict::Pending(Problem::Stopped), _) => Verdict::Pending(stop),
             // A recovery needs a current checkpoint.
-            (Verdict::Healthy, _) if stop == Problem::Unreadable => Verdict::Undecided,
+            (Verdict::Healthy | Verdict::Settling, _) if stop == Problem::Unreadable => Verdict::Undecided,
             _ => own,
+        }
+    }
+
+    /// Returns when a confirmed problem began.
+    pub(super) fn start(&self, problem: Problem) -> Option<i64> {
+        match problem {
+            Problem::FallingBehind | Problem::CatchingUp => self.timers.losing_since,
+            Problem::Ahead => self.timers.ahead_since,
+            Problem::Unlinked => self.unlinked_since,
+            Problem::Stopped | Problem::Unreadable | Problem::Unsaved | Problem::Ignoring => self.timers.waiting_since,
         }
     }
 
@@ -153,7 +168,7 @@ impl Timers {
         if age <= max_lag {
             self.losing_since = None;
             let is_settled = age <= max_lag / 2 || at - *self.within_since.get_or_insert(at) >= max_lag.min(CONFIRM);
-            return if is_settled { Verdict::Healthy } else { Verdict::Undecided };
+            return if is_settled { Verdict::Healthy } else { Verdict::Settling };
         }
         self.within_since = None;
         let waited = at - self.waiting_since.unwrap_or(at);
@@ -185,6 +200,7 @@ impl State for Progress {
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
+        self.is_settling = issue.waits_to_close();
         self.incident.clone_from(&saved(&issue.key).incident);
     }
 

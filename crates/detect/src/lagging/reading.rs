@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::Audience;
 use tidegate_event::{Name, Resource, Sample};
 
 use crate::clock::to_ms;
@@ -127,15 +126,12 @@ impl LagReading {
 
     /// Returns the sample that carries it to the detector and the status page.
     pub fn to_sample(&self, cluster: &Resource, at: DateTime<Utc>) -> Option<Sample> {
-        let mut sample = Sample::new(Self::METRIC, cluster.clone().with_part(self.part()), 1.0, "1", at).ok()?;
-        sample.audience = Audience::Detectors;
-        Some(sample.with_labels([("json", serde_json::to_string(self).ok()?)].into_iter().collect()))
+        Some(Sample::carrying(Self::METRIC, cluster.clone().with_part(self.part()), self.clone(), at))
     }
 
     /// Returns the reading that a sample carries.
     pub fn from_sample(sample: &Sample) -> Option<Self> {
-        let json = sample.labels.value("json").filter(|_| *sample.name == *Self::METRIC)?;
-        serde_json::from_str(json).ok()
+        sample.payload().cloned()
     }
 }
 

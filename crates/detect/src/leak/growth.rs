@@ -68,7 +68,8 @@ pub(super) struct Leak {
 pub(super) enum Verdict {
     Met(Leak),
     Fallen,
-    Steady,
+    /// With the time of the last growth.
+    Steady(Option<i64>),
 }
 
 impl Growth {
@@ -152,10 +153,13 @@ impl Tracked<Clients> {
     pub(super) fn measure(&mut self, metric: usize, value: f64, at: i64, open_after: i64) -> Option<Verdict> {
         let growth = &mut self.state.growths[metric];
         let work = self.state.work.into_iter().flatten().reduce(|one, other| one + other);
-        let is_leaking = growth.add(value, work, at, (open_after / PERIODS).max(1));
+        let period = (open_after / PERIODS).max(1);
+        let is_leaking = growth.add(value, work, at, period);
         if is_leaking && self.state.leak.is_none() {
             self.state.leak = Some(Leak { metric, start: growth.start, highest: value, grew_at: None });
-            self.open(at);
+            // The lowest value of a period shows the growth in the one before.
+            let lasted = period.saturating_mul(growth.periods + 1);
+            self.open(at.saturating_sub(lasted));
         }
         if self.state.leak.is_none_or(|leak| leak.metric == metric) {
             self.clear_unknown();
@@ -168,7 +172,7 @@ impl Tracked<Clients> {
         let verdict = if value <= leak.start.midpoint(leak.highest) {
             Verdict::Fallen
         } else if leak.grew_at.is_some_and(|grew_at| at - grew_at >= open_after) {
-            Verdict::Steady
+            Verdict::Steady(leak.grew_at)
         } else {
             return Some(Verdict::Met(*leak));
         };

@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{RECOVERED, Saved, saved, with_saved};
+use tidegate_event::internal::{ProblemTimes, RECOVERED, Saved, saved, with_saved};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity, Stability};
 
 use crate::IssueDetails;
@@ -41,6 +41,11 @@ impl Content {
     pub(super) fn with_cause(mut self, cause: String, notes: &str) -> Self {
         self.cause = cause + notes;
         self.saved.notes = (!notes.is_empty()).then(|| notes.into());
+        self
+    }
+
+    pub(super) fn with_times(mut self, times: ProblemTimes) -> Self {
+        self.saved.times = times;
         self
     }
 

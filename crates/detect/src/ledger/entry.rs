@@ -1,10 +1,11 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{is_permanent, saved};
+use tidegate_event::internal::{ProblemTimes, has_same_counts, has_same_wording, is_permanent, map_times, saved};
 use tidegate_event::{IssueEvent, IssueState, Origin, Severity, Stability, time};
 
 use crate::consensus::SetupWarning;
 use crate::kinds::title;
 use crate::ledger::content::{self, Content};
+use crate::{Condition, Finding};
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
 const LOWER_AFTER: TimeDelta = TimeDelta::minutes(10);
@@ -59,9 +60,33 @@ impl Entry {
         // The start of an alert is by the clock of its sender.
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
         self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
+        map_times(&mut self.last.key, |at| at + own_step);
+        if let Some(pending) = &mut self.pending {
+            pending.saved.times = pending.saved.times.map(|at| at + own_step);
+        }
         self.acknowledgement_offset += step;
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
         self.gone.iter_mut().for_each(|(since, _)| *since += step);
+    }
+
+    /// Returns the times of the problem after a finding. The start never changes, and the first sign of an end counts.
+    pub(super) fn times_after(&self, finding: &Finding) -> ProblemTimes {
+        let known = self.pending.as_ref().map_or(saved(&self.last.key), |pending| &pending.saved).times;
+        let at = time::truncate(finding.at);
+        let stated = saved(&finding.key).times.last_seen_at.map(|seen_at| seen_at.min(at));
+        let last_seen_at = match finding.condition {
+            Condition::Met(_) if !saved(&finding.key).within_limit => stated,
+            // The close itself has that time.
+            Condition::Cleared { .. } if !self.is_unstable => known.last_seen_at.or(stated),
+            _ => known.last_seen_at.or(stated).or(Some(at)),
+        };
+        ProblemTimes { last_seen_at, ..known }
+    }
+
+    /// Returns the last event, with the texts and values of a delayed update.
+    pub(super) fn current(&self) -> IssueEvent {
+        let Some(pending) = self.pending.clone() else { return self.last.clone() };
+        IssueEvent { sequence: self.last.sequence, ..pending.into_next(&self.last, self.last.at) }
     }
 
     /// Returns whether a change must not wait for the update interval.
@@ -81,7 +106,7 @@ impl Entry {
             || has_returned
             || has_other_labels
             || (content.remedy != self.last.remedy && is_permanent(&self.last.key))
-            || (new.incident.is_some() && content.summary != self.last.summary)
+            || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }
 
     /// Keeps the severity of the issue until that of the findings has been lower for some time.
@@ -128,12 +153,10 @@ impl Entry {
     fn is_reworded(&self) -> bool {
         let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.saved.within_limit;
         let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
-        let old = self.last.summary.chars().filter(|letter| letter.is_alphabetic());
-        let new = pending.summary.chars().filter(|letter| letter.is_alphabetic());
         // The remedy of a setup warning is an exact edit.
         let has_other_edit = pending.remedy != self.last.remedy
             && SetupWarning::is_issue(self.last.key.kind(), self.last.key.resource());
-        !old.eq(new) || has_other_edit
+        !has_same_wording(&self.last.summary, &pending.summary) || has_other_edit
     }
 
     pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {

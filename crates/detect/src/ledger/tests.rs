@@ -420,3 +420,30 @@ fn retiring_a_cluster_removes_its_state() {
     ledger.retire(&cluster(), "Removed.", at(0));
     assert!(ledger.clusters.is_empty());
 }
+
+#[test]
+fn duration_is_that_of_the_problem_also_after_a_return_a_restart_and_a_clock_step() {
+    let recovered = |seconds| crate::internal::waiting_to_close(key("a"), "Low.", at(seconds));
+    let mut before = ledger();
+    before.apply(Finding { key: key("a").with_began_at(at(0)), ..met("a", 3.0, 600) });
+    assert_eq!(before.apply(recovered(700)).expect("at once").last_seen_at(), Some(at(700)));
+    let returned = before.apply(met("a", 3.0, 800)).expect("at once");
+    assert_eq!((returned.began_at(), returned.opened_at, returned.last_seen_at()), (at(0), at(600), None));
+    let json = serde_json::to_string(&before.apply(recovered(900))).expect("JSON");
+
+    let mut after = ledger();
+    after.restore([serde_json::from_str(&json).expect("an event")]);
+    after.apply(recovered(950));
+    after.step_clock(TimeDelta::hours(1));
+    let closed = after.apply(cleared("a", 4_800)).expect("closed");
+    assert_eq!((closed.began_at(), closed.duration().num_seconds()), (at(3_600), 900));
+}
+
+#[test]
+fn current_issue_has_the_value_of_a_delayed_update() {
+    let mut ledger = ledger();
+    ledger.apply(met("a", 2.5, 0));
+    assert_eq!(ledger.apply(met("a", 7.7, 10)), None);
+    let current = ledger.current().next().expect("an issue");
+    assert_eq!((current.sequence, &*current.cause, current.value().map(|it| it.value)), (1, "Load 7.7.", Some(7.7)));
+}

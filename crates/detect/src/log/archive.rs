@@ -21,6 +21,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     severity: Severity::Error,
     remedy: "Check the bucket of the archive, the node's credentials for it, and the network. The local disk is not at fault.",
     failure,
+    retry,
     recovery,
 };
 
@@ -35,9 +36,8 @@ fn failure(record: &LogRecord, is_open: bool) -> Option<Failure> {
     if is_failed_read(record) && !is_interrupted(record) {
         return Some(Failure { summary: "Reads from the archive fail", cause: "Clients cannot read archived events." });
     }
-    let is_retry = record.message.starts_with("Retrying ") && UPLOADS.iter().any(|name| record.message.contains(name));
     // After a restart of the node, the attempts count from 0.
-    let fails = is_retry && (is_open || record.fields.get("Attempt")?.as_u64()? >= ENOUGH_ATTEMPTS);
+    let fails = is_retry(record) && (is_open || retry(record)? >= ENOUGH_ATTEMPTS);
     let cause = "A scavenge removes only archived chunks, so the disks of all nodes fill.";
     fails.then_some(Failure { summary: UPLOADS_FAIL, cause })
 }
@@ -54,4 +54,12 @@ fn recovery(sign: Sign<'_>, issue: &mut LoggedIssue) -> Option<&'static str> {
         Sign::UpTime(sample) => issue.quiet(Clock::Agent, sample.at.timestamp_millis()),
     };
     (quiet >= QUIET).then_some("The node has logged no failure of the archive for 10 min.")
+}
+
+fn is_retry(record: &LogRecord) -> bool {
+    record.message.starts_with("Retrying ") && UPLOADS.iter().any(|name| record.message.contains(name))
+}
+
+fn retry(record: &LogRecord) -> Option<u64> {
+    is_retry(record).then(|| record.fields.get("Attempt")?.as_u64())?
 }

@@ -15,6 +15,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     severity: Severity::Warning,
     remedy: "Read the exception in the log, then restart the node. Until then, start scavenges by hand.",
     failure,
+    retry: |_| None,
     recovery,
 };
 

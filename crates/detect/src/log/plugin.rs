@@ -1,7 +1,8 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, LogRecord, Name, Sample, Severity, Signal};
+use tidegate_event::{Event, IssueEvent, LogRecord, Name, Resource, Sample, Severity, Signal};
 
 use super::outage::UP_TIME;
 use super::{LoggedIssue, MAX_NODES, archive, auto_scavenge, is_from_database, quote};
@@ -16,6 +17,8 @@ pub struct PluginFailure {
     severity: Severity,
     remedy: Name,
     nodes: Resources<LoggedIssue>,
+    /// When each node last began to retry an operation, in milliseconds.
+    first_retries: BTreeMap<Resource, i64>,
 }
 
 /// The signs of one part.
@@ -26,6 +29,8 @@ pub(super) struct Plugin {
     pub(super) remedy: &'static str,
     /// Returns the failure that a line reports. The flag is whether the issue is open.
     pub(super) failure: fn(&LogRecord, bool) -> Option<Failure>,
+    /// Returns the number of the retry that a line reports, from 0.
+    pub(super) retry: fn(&LogRecord) -> Option<u64>,
     /// Returns the cause of the close, if another sign of the node shows a recovery.
     pub(super) recovery: fn(Sign<'_>, &mut LoggedIssue) -> Option<&'static str>,
 }
@@ -69,11 +74,12 @@ impl PluginFailure {
 
     fn new(plugin: &'static Plugin) -> Self {
         let nodes = Resources::new(plugin.kind, Duration::MAX, MAX_NODES);
-        Self { plugin, severity: plugin.severity, remedy: plugin.remedy.into(), nodes }
+        Self { plugin, severity: plugin.severity, remedy: plugin.remedy.into(), nodes, first_retries: BTreeMap::new() }
     }
 
     fn line(&mut self, record: &LogRecord, findings: &mut Vec<Finding>) {
         let is_open = self.nodes.is_open_for(record);
+        let first_retry = self.first_retry(record);
         match (self.plugin.failure)(record, is_open) {
             Some(failure) if is_from_database(record) => {
                 let writer = self.nodes.writer(record);
@@ -84,11 +90,26 @@ impl PluginFailure {
                     remedy: self.remedy.clone(),
                     evidence,
                 };
-                self.nodes.failure(record, true, None, details, findings);
+                let mut found = Vec::new();
+                self.nodes.failure(record, true, None, details, &mut found);
+                findings.extend(found.into_iter().map(|finding| finding.since(first_retry)));
             }
             None if is_open && is_from_database(record) => self.sign(Sign::Line(record), findings),
             _ => {}
         }
+    }
+
+    /// Returns when the retries began, if the line reports one.
+    fn first_retry(&mut self, record: &LogRecord) -> Option<i64> {
+        let retry = (self.plugin.retry)(record)?;
+        let writer = self.nodes.writer(record);
+        if retry == 0 {
+            if self.first_retries.len() >= MAX_NODES {
+                self.first_retries.clear();
+            }
+            self.first_retries.insert(writer.as_ref().clone(), record.at.timestamp_millis());
+        }
+        self.first_retries.get(&writer).copied()
     }
 
     fn sign(&mut self, sign: Sign<'_>, findings: &mut Vec<Finding>) {

@@ -54,7 +54,7 @@ impl StateSize {
         );
         let details = self.measured.details(&resource, format!("State of {resource} is large")).with_cause(cause);
         let details = details.with_evidence([Reading::new(LINES, 1.0, "{line}")]);
-        Some(self.finding(resource, Condition::Met(details), record.at))
+        Some(self.finding(resource, Condition::Met(details), record.at).last_seen(Some(record.at.timestamp_millis())))
     }
 
     /// Closes the issues of deleted projections, and those that the metric replaces after an upgrade.

@@ -125,7 +125,7 @@ impl Tracked<Follower> {
                 self.state.reported = Some(lag);
                 return Verdict::Same;
             }
-            self.open(at);
+            self.open(self.state.over.map_or(at, |over| over.since));
             return self.met(lag, at);
         }
         if bytes >= rules.close.limit {

@@ -50,7 +50,8 @@ impl<T: State> Resources<T> {
 
     /// Removes a resource that no longer exists. Returns the finding that closes its issue.
     pub(crate) fn close_gone(&mut self, resource: &Resource, cause: &str, at: DateTime<Utc>) -> Finding {
+        let last = self.get(resource).and_then(|tracked| tracked.last);
         self.remove(resource);
-        self.finding(resource, Condition::cleared(cause), at)
+        self.finding(resource, Condition::cleared(cause), at).last_seen(last)
     }
 }

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::MIN_CHECKPOINT;
+use crate::consumer_reading::MIN_CHECKPOINT;
 
 /// The number of rising low points that show a trend. They are at least this part of `open_after` apart.
 const POINTS: u8 = 4;

@@ -4,10 +4,10 @@ use chrono::DateTime;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{IssueEvent, Reading, Sample, Severity, figure};
 
-use super::metrics;
 use super::projection::Projection;
-use super::round::Round;
+use super::round::Samples;
 use super::subscription::Subscription;
+use crate::consumer_reading::ConsumerReading;
 use crate::remedy::Target;
 use crate::resources::{State, Tracked};
 
@@ -16,7 +16,7 @@ pub(super) const PENDING_AFTER: i64 = 4_000;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Consumer {
-    round: Round,
+    round: Samples,
     /// Whether a round is being read.
     has_round: bool,
     /// Whether an open issue gets a finding even if the values are the same, such as after missing data.
@@ -60,6 +60,8 @@ pub(super) enum Verdict {
 pub(super) struct Stall {
     /// The summary after the name of the consumer.
     pub(super) problem: String,
+    /// When the problem began.
+    pub(super) since: i64,
     /// The default severity.
     pub(super) severity: Severity,
     pub(super) cause: String,
@@ -78,7 +80,7 @@ pub(super) fn time(at: i64) -> String {
 
 impl State for Consumer {
     fn reset(&mut self) {
-        self.round = Round { known: self.round.known, ..Round::default() };
+        self.round = Samples { known: self.round.known, ..Samples::default() };
         self.has_round = false;
         self.pending = None;
         self.projection.reset();
@@ -99,9 +101,7 @@ impl State for Consumer {
     /// Takes the values from the evidence, so that progress during the restart closes the issue.
     fn resume(&mut self, issue: &IssueEvent) {
         for reading in &issue.evidence {
-            if let Some(index) = metrics::index(&reading.name) {
-                self.round.known.set(index, Some(reading.value));
-            }
+            self.round.known.set(&reading.name, reading.value);
         }
         self.projection.resume(&issue.evidence);
         self.subscription.resume(&issue.evidence);
@@ -109,10 +109,10 @@ impl State for Consumer {
 }
 
 impl Consumer {
-    /// Adds a sample, by the index of its metric. One of an earlier round is ignored.
-    pub(super) fn add(&mut self, metric: usize, sample: &Sample) {
+    /// Adds a sample. One of an earlier round is ignored.
+    pub(super) fn add(&mut self, sample: &Sample) {
         if self.has_round && self.round.at == sample.at.timestamp_millis() {
-            self.round.add(metric, sample);
+            self.round.add(sample);
         }
     }
 }
@@ -130,21 +130,26 @@ impl Tracked<Consumer> {
     }
 
     fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
-        let is_open = self.is_open();
+        let began_at = self.began_at();
         let Consumer { round, must_report, projection, subscription, pending, has_stopped, .. } = &mut self.state;
-        let at = round.at;
         let is_new = std::mem::take(must_report) || round.has_changed();
         let verdict = match kind {
-            Kind::Projection => projection.judge(round, is_open, open_after),
-            Kind::Subscription => subscription.judge(round, is_open, open_after),
+            Kind::Projection => {
+                let round = round.complete(ConsumerReading::projection);
+                let verdict = projection.judge(&round, began_at, open_after);
+                *pending = projection.pending(&round).map(|problem| (problem, Severity::Warning));
+                verdict
+            }
+            Kind::Subscription => {
+                let round = round.complete(ConsumerReading::subscription);
+                let verdict = subscription.judge(&round, began_at, open_after);
+                *pending = subscription.pending(&round).map(|problem| (problem.to_owned(), Severity::Error));
+                *has_stopped = Some(subscription.has_stopped(&round, open_after));
+                verdict
+            }
         };
-        *pending = match kind {
-            Kind::Projection => projection.pending(round).map(|problem| (problem, Severity::Warning)),
-            Kind::Subscription => subscription.pending(round).map(|problem| (problem.to_owned(), Severity::Error)),
-        };
-        *has_stopped = (kind == Kind::Subscription).then(|| subscription.has_stopped(round, open_after));
-        match verdict {
-            Verdict::Met(_) if !is_open => self.open(at),
+        match &verdict {
+            Verdict::Met(stall) if began_at.is_none() => self.open(stall.since),
             Verdict::Met(_) if !is_new => return Verdict::Same,
             Verdict::Settling(_) => self.state.must_report = true,
             Verdict::Recovered(_) => self.close(),

@@ -1,16 +1,16 @@
 //! The problems of a persistent subscription, and their texts.
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::figure::{bytes, number};
+use tidegate_event::figure::number;
 use tidegate_event::{Reading, Severity};
 
 use super::consumer::{Stall, time};
-use super::metrics::Role;
-use super::round::Round;
+use super::round::SubscriptionRound;
+use crate::kinds::charts::{self, STALL_BACKLOG};
 use crate::remedy::Target;
 
 /// The name of the backlog in the evidence of [`Problem::FallsBehind`].
-pub(super) const BACKLOG: &str = "tidegate.subscription_backlog";
+pub(super) const BACKLOG: &str = charts::BACKLOG;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Problem {
@@ -31,19 +31,14 @@ pub(super) enum Problem {
 
 impl Problem {
     /// Returns the texts for a problem that began at `since`.
-    pub(super) fn describe(self, round: &Round, since: i64, backlog: Option<f64>) -> Stall {
+    pub(super) fn describe(self, round: &SubscriptionRound, since: i64) -> Stall {
         let mut evidence = round.evidence();
-        if self == Self::FallsBehind {
-            evidence.push(Reading::new(
-                BACKLOG,
-                backlog.unwrap_or_default(),
-                if is_all(round) { "By" } else { "{event}" },
-            ));
-        }
-        let cause = self.cause(round, &time(since), backlog.unwrap_or_default());
+        let name = if self == Self::FallsBehind { BACKLOG } else { STALL_BACKLOG };
+        evidence.extend(round.latest.backlog().map(|backlog| Reading::new(name, backlog.size, backlog.unit())));
+        let cause = self.cause(round, &time(since));
         // The consumer works, and may catch up after an import.
         let severity = if self == Self::FallsBehind { Severity::Warning } else { Severity::Error };
-        Stall { problem: self.headline().to_owned(), severity, cause, remedy: self.remedy(), evidence }
+        Stall { problem: self.headline().to_owned(), since, severity, cause, remedy: self.remedy(), evidence }
     }
 
     pub(super) fn headline(self) -> &'static str {
@@ -56,8 +51,11 @@ impl Problem {
         }
     }
 
-    fn cause(self, round: &Round, since: &str, backlog: f64) -> String {
-        let stalled = format!("The subscription has made no progress since {since}, although there are more events.");
+    fn cause(self, round: &SubscriptionRound, since: &str) -> String {
+        let backlog = round.latest.backlog().filter(|backlog| backlog.size > 0.0);
+        let work = backlog
+            .map_or("there are more events".to_owned(), |backlog| format!("it has a known backlog of {backlog}"));
+        let stalled = format!("The subscription has made no progress since {since}, although {work}.");
         match self {
             Self::NoConsumer => format!("{stalled} No consumer is connected."),
             Self::Hangs => format!("{stalled} Its consumer has received messages, but does not acknowledge them."),
@@ -66,8 +64,8 @@ impl Problem {
             }
             Self::NoDelivery => stalled + &positions(round).unwrap_or_default(),
             Self::FallsBehind => {
-                let backlog = if is_all(round) { bytes(backlog) } else { format!("{} events", number(backlog)) };
-                format!("Its consumer has been slower than the new events since {since}, and is {backlog} behind.")
+                let distance = backlog.map(|backlog| format!(", and is {backlog} behind")).unwrap_or_default();
+                format!("Its consumer has been slower than the new events since {since}{distance}.")
             }
             Self::StreamDeleted => {
                 "Its stream was hard-deleted. The group faults when a leader loads it again.".to_owned()
@@ -113,13 +111,9 @@ pub(super) fn check_consumer(target: &Target<'_>) -> String {
     )
 }
 
-fn is_all(round: &Round) -> bool {
-    round.latest(Role::AllCheckpoint).is_some()
-}
-
 /// Returns a sentence on the checkpoint and the last event, with a leading space.
-fn positions(round: &Round) -> Option<String> {
-    let checkpoint = round.get(Role::Checkpoint).or(round.get(Role::AllCheckpoint))?;
-    let end = round.get(Role::End).filter(|end| *end > checkpoint)?;
+fn positions(round: &SubscriptionRound) -> Option<String> {
+    let checkpoint = round.current.checkpoint()?;
+    let end = round.current.end().filter(|end| *end > checkpoint)?;
     Some(format!(" Its checkpoint is at {}, the last event at {}.", number(checkpoint), number(end)))
 }

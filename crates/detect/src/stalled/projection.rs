@@ -5,9 +5,9 @@ use tidegate_event::figure::number;
 use tidegate_event::{Name, Reading, Severity};
 
 use super::consumer::{PENDING_AFTER, Stall, Verdict, time};
-use super::metrics::Role;
-use super::round::Round;
+use super::round::ProjectionRound;
 use crate::figure::distinct_percent;
+use crate::kinds::charts::STALL_BACKLOG;
 use crate::kinds::metrics::STOPPED_ENABLED;
 use crate::remedy::Target;
 use crate::sequence::{Sequence, Span};
@@ -52,10 +52,12 @@ impl Projection {
         self.hung_at = evidence.iter().find(|reading| *reading.name == *HUNG_AT).map(|reading| reading.value);
     }
 
-    pub(super) fn judge(&mut self, round: &Round, is_open: bool, open_after: i64) -> Verdict {
+    /// `began_at`: the start of the open issue, if there is one.
+    pub(super) fn judge(&mut self, round: &ProjectionRound, began_at: Option<i64>, open_after: i64) -> Verdict {
+        let is_open = began_at.is_some();
         self.add(round, is_open, open_after);
         // An open issue does not close when the writes pause.
-        let is_stuck = self.hung_at.is_some_and(|position| round.latest(Role::Position) <= Some(position));
+        let is_stuck = self.hung_at.is_some_and(|position| round.latest.position <= Some(position));
         let may_be_behind = is_stuck || self.missed.is_some();
         if let Some(cause) = self.recovery(round, may_be_behind) {
             return self.recover(cause, round.at, is_open, open_after);
@@ -72,13 +74,13 @@ impl Projection {
             return Verdict::Same;
         }
         if is_behind {
-            self.hung_at = self.hung_at.or(round.latest(Role::Position));
+            self.hung_at = self.hung_at.or(round.latest.position);
         }
-        Verdict::Met(self.stall(round, since))
+        Verdict::Met(self.stall(round, began_at.unwrap_or(since)))
     }
 
     /// Returns the problem that opens an issue if it lasts.
-    pub(super) fn pending(&self, round: &Round) -> Option<String> {
+    pub(super) fn pending(&self, round: &ProjectionRound) -> Option<String> {
         let since = self.since.filter(|since| round.at - since >= PENDING_AFTER)?;
         (self.is_behind() || self.has_work(round)).then(|| self.stall(round, since).problem)
     }
@@ -87,27 +89,27 @@ impl Projection {
         self.missed.is_some_and(|(count, _)| count >= ENOUGH_MISSED_ROUNDS)
     }
 
-    fn add(&mut self, round: &Round, is_open: bool, open_after: i64) {
+    fn add(&mut self, round: &ProjectionRound, is_open: bool, open_after: i64) {
         if round.transition.is_some() || round.current.backlog().is_some() {
             self.transition.clone_from(&round.transition);
         }
-        let is_restarted = round.has_restarted() || round.get(Role::Running) == Some(0.0);
+        let is_restarted = round.has_restarted() || round.current.is_stopped();
         self.was_restarted |= is_open && is_restarted;
         self.missed = self.missed.filter(|(_, at)| round.at - at <= open_after.saturating_mul(3));
         if is_restarted || has_moved(round) {
             self.missed = None;
-        } else if round.get(Role::MissedWrite).is_some() {
+        } else if round.current.has_missed_write() {
             self.missed = Some((self.missed.map_or(1, |(count, _)| count.saturating_add(1)), round.at));
         }
     }
 
     /// Returns why the projection is not stalled in this round.
-    fn recovery(&self, round: &Round, is_behind_log: bool) -> Option<&'static str> {
+    fn recovery(&self, round: &ProjectionRound, is_behind_log: bool) -> Option<&'static str> {
         if self.transition.is_some() {
             None
         } else if has_moved(round) {
             Some("The projection makes progress again.")
-        } else if round.get(Role::Running) == Some(0.0) {
+        } else if round.current.is_stopped() {
             Some("The projection is no longer running.")
         } else {
             (is_idle(round) && !is_behind_log).then_some("The projection reports no waiting events.")
@@ -127,21 +129,25 @@ impl Projection {
         Verdict::Same
     }
 
-    fn has_work(&self, round: &Round) -> bool {
+    fn has_work(&self, round: &ProjectionRound) -> bool {
         let current = &round.current;
-        self.transition.is_some() || current.backlog() > Some(0.0) || current.share().is_some_and(|share| share < 1.0)
+        self.transition.is_some()
+            || current.backlog() > Some(0.0)
+            || current.progress().is_some_and(|share| share < 1.0)
     }
 
-    fn stall(&self, round: &Round, since: i64) -> Stall {
+    fn stall(&self, round: &ProjectionRound, since: i64) -> Stall {
         let cause = format!("The projection has made no progress since {}", time(since));
         let severity = Severity::Warning;
         let mut evidence = round.evidence();
+        evidence.extend(round.current.backlog().map(|events| Reading::new(STALL_BACKLOG, events, "{event}")));
         evidence.extend(self.hung_at.map(|position| Reading::new(HUNG_AT, position, "By")));
         if self.transition.as_deref() == Some(STOPPED_ENABLED) {
             let leader = round.leader.as_deref().unwrap_or("the leader");
             let cause = format!("{cause}. Nobody has disabled it, but its status on {leader} is {STOPPED_ENABLED}.");
             return Stall {
                 problem: "is enabled, but the leader does not run it".to_owned(),
+                since,
                 severity,
                 cause,
                 remedy: run_all,
@@ -152,6 +158,7 @@ impl Projection {
             let cause = format!("{cause}. It is in status {status}, which usually lasts for seconds.");
             return Stall {
                 problem: format!("is stuck in status {status}"),
+                since,
                 severity,
                 cause,
                 remedy: resign,
@@ -160,15 +167,15 @@ impl Projection {
         }
         let state = self.describe(round).map(|state| format!(" {state}")).unwrap_or_default();
         let cause = format!("{cause}, although there are more events.{state}");
-        Stall { problem: "has stopped making progress".to_owned(), severity, cause, remedy: restart, evidence }
+        Stall { problem: "has stopped making progress".to_owned(), since, severity, cause, remedy: restart, evidence }
     }
 
     /// Returns a sentence on how far the projection is.
-    fn describe(&self, round: &Round) -> Option<String> {
+    fn describe(&self, round: &ProjectionRound) -> Option<String> {
         if let Some(backlog) = round.current.backlog().filter(|backlog| *backlog > 0.0) {
             return Some(format!("Events that wait to be processed or written: {}.", number(backlog)));
         }
-        match round.current.share() {
+        match round.current.progress() {
             Some(share) if share < 1.0 => Some(format!("It has read {} of the log.", distinct_percent(share, &[1.0]))),
             _ => self
                 .hung_at
@@ -177,22 +184,25 @@ impl Projection {
     }
 }
 
-fn has_moved(round: &Round) -> bool {
+fn has_moved(round: &ProjectionRound) -> bool {
     // The queues of a new leader are empty too.
-    let has_drained = !round.has_restarted() && round.change(Role::PendingWrites) < 0.0;
-    has_drained || [Role::Processed, Role::Position, Role::Share].into_iter().any(|role| round.has_risen(role))
+    let has_drained = !round.has_restarted() && round.change(|it| it.pending_writes) < 0.0;
+    has_drained
+        || round.has_risen(|it| it.processed)
+        || round.has_risen(|it| it.position)
+        || round.has_risen(|it| it.reported_progress)
 }
 
 /// Returns whether there was a backlog, and this round has no statistics to show what became of it.
-fn lacks_statistics(round: &Round) -> bool {
+fn lacks_statistics(round: &ProjectionRound) -> bool {
     round.current.backlog().is_none() && round.known.backlog() > Some(0.0)
 }
 
-fn is_idle(round: &Round) -> bool {
+fn is_idle(round: &ProjectionRound) -> bool {
     let current = &round.current;
     let has_backlog = current.backlog() > Some(0.0) || lacks_statistics(round);
-    let has_no_share = current.get(Role::Share) == Some(0.0) && current.share().is_none();
-    !has_backlog && (current.share() >= Some(1.0) || (has_no_share && current.backlog().is_some()))
+    !has_backlog
+        && (current.progress() >= Some(1.0) || (current.never_reports_progress() && current.backlog().is_some()))
 }
 
 pub(super) fn restart(target: &Target<'_>) -> String {

@@ -5,15 +5,12 @@
 use serde::{Deserialize, Serialize};
 use tidegate_event::Reading;
 
-use super::acknowledgements::{Acknowledgements, MIN_CHECKPOINT, Sign};
+use super::acknowledgements::{Acknowledgements, Sign};
 use super::backlog::{Backlog, Growth, Measurement};
 use super::consumer::{PENDING_AFTER, Verdict};
-use super::metrics::Role;
 use super::problem::{BACKLOG, Problem};
-use super::round::Round;
-
-/// [`MIN_CHECKPOINT`] for a subscription to `$all`, whose positions are in bytes.
-const MIN_CHECKPOINT_BYTES: f64 = (1 << 20) as f64;
+use super::round::SubscriptionRound;
+use crate::consumer_reading::MIN_CHECKPOINT;
 
 /// After this time without progress, a connected consumer is a pending issue. Until then, it may work on a message.
 const CONNECTED_PENDING_AFTER: i64 = 120_000;
@@ -57,13 +54,18 @@ impl Subscription {
         self.low_point = backlog.map_or(0.0, |backlog| backlog.value);
     }
 
-    pub(super) fn judge(&mut self, round: &Round, is_open: bool, open_after: i64) -> Verdict {
+    /// `began_at`: the start of the open issue, if there is one.
+    pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> Verdict {
         let sign = self.acknowledgements.add(round);
         self.add(round, sign);
         let growth = self.measure_backlog(round, sign, open_after).map(|growth| (Problem::FallsBehind, growth.since));
         if let Some((problem, since)) = self.find_problem(round, open_after).or(growth) {
-            self.problem = Some((problem, Some(since)));
-        } else if !is_open {
+            // The timers start again after missing data, but the stall has gone on.
+            let same = self
+                .problem
+                .filter(|(former, _)| former.headline() == problem.headline() && problem != Problem::Faulted);
+            self.problem = Some((problem, same.and_then(|(_, since)| since).or(Some(since))));
+        } else if began_at.is_none() {
             return Verdict::Same;
         } else if let Some(cause) = self.recovery(round, sign) {
             self.backlog = Backlog::default();
@@ -74,11 +76,11 @@ impl Subscription {
         if matches!(problem, Problem::NoConsumer | Problem::Hangs | Problem::NoDelivery) {
             *problem = why_waiting(round);
         }
-        Verdict::Met(problem.describe(round, *since.get_or_insert(round.at), round.backlog()))
+        Verdict::Met(problem.describe(round, *since.get_or_insert(began_at.unwrap_or(round.at))))
     }
 
     /// Returns the problem that opens an issue if it lasts.
-    pub(super) fn pending(&self, round: &Round) -> Option<&'static str> {
+    pub(super) fn pending(&self, round: &SubscriptionRound) -> Option<&'static str> {
         match self.find_problem(round, PENDING_AFTER)?.0 {
             Problem::NoConsumer => Some("has waiting events, but no consumer"),
             Problem::StreamDeleted => Some(Problem::StreamDeleted.headline()),
@@ -87,47 +89,48 @@ impl Subscription {
     }
 
     /// Returns whether its consumer has stopped, also before the issue opens.
-    pub(super) fn has_stopped(&self, round: &Round, open_after: i64) -> bool {
+    pub(super) fn has_stopped(&self, round: &SubscriptionRound, open_after: i64) -> bool {
         let is_connected = why_waiting(round) != Problem::NoConsumer;
         let delay = if is_connected { CONNECTED_PENDING_AFTER.min(open_after / 4) } else { 0 };
         let problem = self.problem.map(|(problem, _)| problem).or_else(|| Some(self.find_problem(round, delay)?.0));
         matches!(problem, Some(Problem::NoConsumer | Problem::Hangs | Problem::Retries | Problem::NoDelivery))
     }
 
-    fn add(&mut self, round: &Round, sign: Sign) {
+    fn add(&mut self, round: &SubscriptionRound, sign: Sign) {
         let has_moved = round.delivered() > 0.0 || sign != Sign::None;
-        let was_drained = self.is_drained && !round.has_risen(Role::End) && round.change(Role::Connections) == 0.0;
-        self.is_drained = round.get(Role::Waiting).map_or(was_drained, |waiting| waiting == 0.0);
-        self.has_input = !has_moved && (self.has_input || round.has_risen(Role::End));
+        let was_drained = self.is_drained && round.new_events() <= 0.0 && round.change(|it| it.connections) == 0.0;
+        self.is_drained = round.current.waiting.map_or(was_drained, |waiting| waiting == 0.0);
+        self.has_input = !has_moved && (self.has_input || round.new_events() > 0.0);
         if has_moved || round.is_serving() {
             self.faulted_at = self.faulted_at.filter(|at| *at >= round.at);
         }
 
-        let is_waiting = !has_moved && (self.has_input || has_work(round) || (has_backlog(round) && !self.is_drained));
+        let has_work = self.has_input || round.current.has_work() || round.latest.is_deleted();
+        let is_waiting = !has_moved && (has_work || (round.current.has_waiting_events() && !self.is_drained));
         self.waiting_since = is_waiting.then(|| self.waiting_since.unwrap_or(round.at));
     }
 
     /// Measures the backlog after a checkpoint. At other times, the consumer may be far ahead of the last one.
-    fn measure_backlog(&mut self, round: &Round, sign: Sign, open_after: i64) -> Option<Growth> {
+    fn measure_backlog(&mut self, round: &SubscriptionRound, sign: Sign, open_after: i64) -> Option<Growth> {
         let backlog = round.backlog().filter(|backlog| sign == Sign::Checkpoint || *backlog < MIN_CHECKPOINT)?;
-        let growth = self.backlog.add(Measurement { at: round.at, backlog, end: round.get(Role::End)? }, open_after)?;
+        let growth = self.backlog.add(Measurement { at: round.at, backlog, end: round.current.end()? }, open_after)?;
         self.low_point = growth.low;
         Some(growth)
     }
 
     /// Returns the problem that has lasted for long enough, with its start.
-    fn find_problem(&self, round: &Round, open_after: i64) -> Option<(Problem, i64)> {
+    fn find_problem(&self, round: &SubscriptionRound, open_after: i64) -> Option<(Problem, i64)> {
         let has_lasted = |since: i64| round.at - since >= open_after;
         if let Some(at) = self.faulted_at {
-            return Some((if round.is_deleted() { Problem::StreamDeleted } else { Problem::Faulted }, at));
+            return Some((if round.latest.is_deleted() { Problem::StreamDeleted } else { Problem::Faulted }, at));
         }
         // The backlog may have expired, or the group may allow long jobs.
-        let is_certain = self.has_input || round.get(Role::Unread).is_some() || round.is_deleted();
-        if round.get(Role::DetailsMissing).is_some() && !is_certain {
+        let is_certain = self.has_input || round.current.is_unread() || round.latest.is_deleted();
+        if round.current.lacks_details() && !is_certain {
             return None;
         }
         // A job may take 90 % of the group's timeout, if it holds up no other.
-        let allowed = round.latest(Role::Timeout).filter(|_| self.is_drained && round.in_flight() > 0.0);
+        let allowed = round.latest.timeout.filter(|_| self.is_drained && round.in_flight() > 0.0);
         let is_long_job =
             |since: i64| allowed.is_some_and(|seconds| (round.at - since) as f64 / 1_000.0 < seconds * 0.9);
         if let Some(since) = self.waiting_since.filter(|since| has_lasted(*since) && !is_long_job(*since)) {
@@ -140,7 +143,7 @@ impl Subscription {
     }
 
     /// Returns why the issue closes, if no problem is found in this round.
-    fn recovery(&self, round: &Round, sign: Sign) -> Option<&'static str> {
+    fn recovery(&self, round: &SubscriptionRound, sign: Sign) -> Option<&'static str> {
         match self.problem {
             Some((Problem::FallsBehind, _)) => {
                 let has_shrunk =
@@ -159,35 +162,13 @@ impl Subscription {
     }
 }
 
-/// Returns whether a single round shows work, which may be older than the agent.
-fn has_work(round: &Round) -> bool {
-    round.in_flight() > 0.0 || round.get(Role::Unread).is_some() || round.is_deleted()
-}
-
-/// Returns whether the checkpoint suggests that events wait. They may also have expired.
-fn has_backlog(round: &Round) -> bool {
-    match round.get(Role::Checkpoint) {
-        // Without a checkpoint, a group that began at the end of its stream looks far behind.
-        Some(0.0) => round.get(Role::Processed) == Some(0.0) && round.backlog() >= Some(MIN_CHECKPOINT),
-        Some(_) if round.is_abandoned() => round.backlog() >= Some(MIN_CHECKPOINT),
-        Some(_) => {
-            let undelivered = round.backlog().zip(round.get(Role::Processed)).map(|(all, delivered)| all - delivered);
-            undelivered >= Some(MIN_CHECKPOINT)
-        }
-        None => {
-            let has_checkpoint = round.get(Role::AllCheckpoint) > Some(0.0);
-            round.is_abandoned() && has_checkpoint && round.backlog() >= Some(MIN_CHECKPOINT_BYTES)
-        }
-    }
-}
-
 /// Returns why a subscription with work delivers nothing.
-fn why_waiting(round: &Round) -> Problem {
-    if round.is_deleted() {
+fn why_waiting(round: &SubscriptionRound) -> Problem {
+    if round.latest.is_deleted() {
         Problem::StreamDeleted
-    } else if round.get(Role::Unread).is_some() {
+    } else if round.current.is_unread() {
         Problem::Unread
-    } else if round.is_abandoned() {
+    } else if round.current.is_abandoned() {
         Problem::NoConsumer
     } else if round.in_flight() > 0.0 {
         Problem::Hangs

@@ -81,13 +81,14 @@ impl Threshold {
     }
 
     /// Returns the settings of `node-restarting`: the starts of each node in the last 15 minutes. Opens at 3, closes at 0.
-    /// Severity: error.
+    /// It has recovered once the node has stayed up clearly longer than between its starts. Severity: error.
     pub fn node_restarting() -> ThresholdBuilder {
-        let measure = Measure::value(RECENT_STARTS, "{start}").with_reason(NEW_ADDRESS, "address");
+        let measure = Measure::value(RECENT_STARTS, "{start}").with_note(NEW_ADDRESS, "address");
         Self::builder("node-restarting", measure, Rule::at_once(2.0))
             .with_close(Rule::at_once(1.0))
             .with_severity(Severity::Error)
             .with_stale_after(Duration::from_secs(100))
+            .with_refinements(Refinements { counts_starts: true, ..Refinements::default() })
             .with_wording(Restarting)
             .with_subject("number of starts")
             .with_remedy(format!("Find out why it exits: {ERRORS}"))

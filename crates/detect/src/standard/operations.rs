@@ -22,7 +22,7 @@ impl Threshold {
     /// appends and fail. Opens after 5 minutes above 1 % and with 5 failures a minute,
     /// closes after 5 minutes below. Severity: warning.
     pub fn calls_failing() -> ThresholdBuilder {
-        let measure = Measure::value(FAILED_CALLS, "1").with_reason(FAILED_CALLS_REASON, "reason");
+        let measure = Measure::value(FAILED_CALLS, "1").with_note(FAILED_CALLS_REASON, "reason");
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))
             .with_close(Rule::consistently(0.01, CLOSE_AFTER))
             .with_wording(FailedCalls)

@@ -20,6 +20,8 @@ pub(crate) struct Refinements {
     pub(crate) is_critical_only_after_growth: bool,
     /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.
     pub(crate) is_age: bool,
+    /// Whether the value counts starts, whose times the source may send.
+    pub(crate) counts_starts: bool,
     /// The causes with a remedy of their own, by the start of their reason.
     pub(crate) remedies: &'static [(&'static str, Command)],
 }

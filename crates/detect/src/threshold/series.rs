@@ -2,6 +2,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{IssueEvent, Name, Severity};
 
 use super::refinements::History;
+use crate::kinds::payloads::Restarts;
 use crate::pair::{Pair, Quotient};
 use crate::resources::{State, Times, Tracked};
 use crate::sequence::{Rules, Sequence};
@@ -33,10 +34,12 @@ pub(super) struct Details {
     pub(super) former_limit: Option<f64>,
     /// The last second share of the measure, and its time in milliseconds.
     second_share: Option<(f64, i64)>,
+    /// The times of the starts that the value counts.
+    pub(super) restarts: Option<Restarts>,
 }
 
 static NO_DETAILS: Details =
-    Details { reported: None, reason: None, reporter: None, former_limit: None, second_share: None };
+    Details { reported: None, reason: None, reporter: None, former_limit: None, second_share: None, restarts: None };
 
 impl Series {
     pub(super) fn details(&self) -> &Details {
@@ -61,6 +64,17 @@ impl Series {
         if self.details().reason != reason {
             self.details_mut().reason = reason;
             self.details_mut().reported = None;
+        }
+    }
+
+    /// Sets the times of the starts. A further start or their end updates an open issue.
+    pub(super) fn set_restarts(&mut self, restarts: Restarts) {
+        let details = self.details_mut();
+        let former = details.restarts.replace(restarts);
+        if former
+            .is_none_or(|former| former.have_ended != restarts.have_ended || former.since_last > restarts.since_last)
+        {
+            details.reported = None;
         }
     }
 
@@ -125,9 +139,9 @@ impl State for Series {
 }
 
 impl Tracked<Series> {
-    /// Processes a value that was measured at `at`.
+    /// Processes a value that was measured at `at`. The value itself may show that the problem `began_at` an earlier time.
     #[inline]
-    pub(super) fn measure(&mut self, rules: &Rules, quotient: Quotient, at: i64) -> Verdict {
+    pub(super) fn measure(&mut self, rules: &Rules, quotient: Quotient, at: i64, began_at: i64) -> Verdict {
         let was_unknown = self.clear_unknown();
         if self.is_open() {
             return self.measure_while_open(rules, quotient, at, was_unknown);
@@ -141,9 +155,9 @@ impl Tracked<Series> {
         if !self.state.sequence.extend(at, rules.open.span) {
             return Verdict::Same;
         }
+        self.open(self.state.sequence.since().unwrap_or(at).min(began_at));
         self.state.sequence.end();
         self.state.details_mut().former_limit = None;
-        self.open(at);
         Verdict::Met
     }
 

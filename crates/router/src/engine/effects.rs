@@ -12,6 +12,10 @@ pub(super) struct Effects {
     pub(super) reports: Vec<(IssueKey, Condition)>,
     /// The new events of issues.
     pub(super) events: Vec<IssueEvent>,
+    /// The updates that the ledger has delayed. The worst value often lies between two events.
+    pub(super) delayed: Vec<IssueEvent>,
+    /// The source of the log line that has caused the events.
+    pub(super) log_source: Option<Name>,
     /// The new events of groups.
     pub(super) group_events: Vec<IssueEvent>,
     /// The held members of groups, each with an integration that has received it.
@@ -46,8 +50,18 @@ impl Effects {
 
     /// Returns whether there is nothing to pass on, as after most log lines and samples.
     pub(super) fn is_empty(&self) -> bool {
-        let Self { reports, events, group_events, held_members, changes, later_changes, needs_save } = self;
-        let has_events = !reports.is_empty() || !events.is_empty() || !group_events.is_empty();
+        let Self {
+            reports,
+            events,
+            delayed,
+            log_source: _,
+            group_events,
+            held_members,
+            changes,
+            later_changes,
+            needs_save,
+        } = self;
+        let has_events = !reports.is_empty() || !events.is_empty() || !delayed.is_empty() || !group_events.is_empty();
         !has_events && held_members.is_empty() && changes.is_empty() && later_changes.is_empty() && !needs_save
     }
 }

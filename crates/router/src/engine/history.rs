@@ -1,14 +1,31 @@
-//! Continues the readings of an earlier router, and saves their daily history.
+//! The past of issues and clusters: closed episodes, their stories and evidence, and the daily figures.
 
-use std::collections::BTreeSet;
+mod closed;
+mod evidence;
+mod recaps;
+mod stories;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::Resource;
-use tidegate_store::{Change, StoreError};
+use tidegate_base::Clock;
+use tidegate_delivery::{
+    OpenDeliveries, RouterError, SavedEvents, Standing, forget_issue, issue_changed, store_error as failed,
+};
+use tidegate_detect::internal::omit_stalled_streams;
+use tidegate_detect::{ClusterRound, Ledger};
+use tidegate_event::internal::{Trace, set_problem};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Resource, Severity};
+use tidegate_store::Change;
 use tokio::time::Instant;
 
-use crate::{Readings, RouterBuilder};
+use self::closed::Closed;
+use self::evidence::Recorder;
+use self::recaps::Recaps;
+use self::stories::Stories;
+use crate::{Mute, Readings, ResponseTimes, RouterBuilder};
 
 /// The records in one save. All change at midnight, and must not delay the save of an issue.
 const PER_TICK: usize = 100;
@@ -16,6 +33,11 @@ const PER_TICK: usize = 100;
 const SWEEP: Duration = Duration::from_hours(1);
 
 pub(super) struct History {
+    clock: Arc<dyn Clock>,
+    closed: Closed,
+    stories: Stories,
+    recaps: Recaps,
+    evidence: Recorder,
     readings: Readings,
     /// The resources that are measured although no source names them.
     measured: Vec<Resource>,
@@ -23,13 +45,149 @@ pub(super) struct History {
 }
 
 impl History {
-    /// Prepares the readings for this router. `parts` is mutable because a builder is not `Sync`.
-    pub(super) async fn load(parts: &mut RouterBuilder) -> Result<Self, StoreError> {
+    /// Restores the history, and takes the recaps from `saved`. `parts` is mutable because a builder is not `Sync`.
+    pub(super) async fn load(parts: &mut RouterBuilder, saved: &mut SavedEvents) -> Result<Self, RouterError> {
         let (readings, state) = (parts.readings.clone(), parts.state.clone());
         readings.set_limits(&parts.detectors);
         readings.inherit(parts.clock.now());
-        readings.load_daily(&*state).await?;
-        Ok(Self { readings, measured: parts.measured.clone(), swept_at: Instant::now() })
+        readings.load_daily(&*state).await.map_err(|error| failed("cannot read the daily history", error))?;
+        let stories =
+            Stories::load(&*state, &saved.events).await.map_err(|error| failed("cannot read the stories", error))?;
+        let evidence =
+            Recorder::load(&*state, saved).await.map_err(|error| failed("cannot read the evidence", error))?;
+        let closed = Closed::load(saved);
+        let recaps = Recaps::load(&*state, saved).await;
+        let recaps = recaps.map_err(|error| failed("cannot read the totals of the closed issues", error))?;
+        Ok(Self {
+            clock: Arc::clone(&parts.clock),
+            closed,
+            stories,
+            recaps,
+            evidence,
+            readings,
+            measured: parts.measured.clone(),
+            swept_at: Instant::now(),
+        })
+    }
+
+    /// Records a gossip round. Returns the changes of the timeline.
+    pub(super) fn add_round(&mut self, round: &ClusterRound<'_>) -> Vec<Change> {
+        self.evidence.add_round(round);
+        Vec::from_iter(self.stories.clusters.observe(round))
+    }
+
+    /// Keeps a log line for the evidence.
+    pub(super) fn add_line(&self, line: &Arc<Event>, writer: &Resource, source: &Name) {
+        self.readings.recent_lines().add(line, writer, source);
+    }
+
+    /// Records an update that the ledger has delayed.
+    pub(super) fn add_delayed(&mut self, update: &IssueEvent) {
+        self.recaps.observe_delayed(update);
+        self.evidence.add_values(update);
+    }
+
+    /// Records who has taken acknowledgements back. Call it before their events are recorded.
+    pub(super) fn take_back(&mut self, issues: &[IssueEvent], author: &str) -> Vec<Change> {
+        issues.iter().map(|issue| self.stories.take_back(issue.episode, author, self.clock.now())).collect()
+    }
+
+    /// Forgets a change of an acknowledgement that was refused. Call it before the `restored` event is recorded.
+    pub(super) fn undo_acknowledgement(&mut self, restored: &IssueEvent) -> Option<Change> {
+        let deletion = self.stories.undo(restored);
+        if !self.stories.log.was_acknowledged(restored.episode) {
+            self.recaps.forget_acknowledgement(restored.episode);
+        }
+        deletion
+    }
+
+    /// Returns the changes that save the evidence that is due, or all of it at the stop.
+    pub(super) fn save_evidence(
+        &mut self,
+        is_last: bool,
+        trace: impl FnMut(&IssueEvent) -> Option<Trace>,
+    ) -> Vec<Change> {
+        self.evidence.save_due(is_last, &self.readings, trace, self.clock.now())
+    }
+
+    /// Returns the changes that save the worst states of delayed updates.
+    pub(super) fn save_worst(&mut self, is_last: bool, ledger: &Ledger) -> Vec<Change> {
+        self.recaps.save_delayed(is_last, ledger, self.clock.now())
+    }
+
+    /// Returns the changes that save an event of an issue or a group. `standings`: those of an issue that has just closed.
+    pub(super) fn record(
+        &mut self,
+        event: &IssueEvent,
+        standings: Vec<Standing>,
+        log_source: Option<&Name>,
+    ) -> impl Iterator<Item = Change> + use<> {
+        issue_changed(event);
+        self.evidence.observe(event, log_source, &self.readings);
+        if event.is_closed() {
+            self.closed.add(self.recaps.at_worst(event));
+        }
+        std::iter::once(self.recaps.save(event, standings)).chain(self.stories.observe(event, self.clock.now()))
+    }
+
+    /// Records that an integration has received an issue, if that is still open.
+    pub(super) fn record_delivery(&mut self, issue: &IssueKey, integration: &Name, ledger: &Ledger) -> Option<Change> {
+        self.recaps.add_notified(ledger.find(issue)?, integration)
+    }
+
+    /// Adds the [recorded](Self::record_delivery) deliveries of all open issues, or `only` of one.
+    pub(super) fn with_earlier_deliveries(
+        &self,
+        mut all: BTreeMap<Name, OpenDeliveries>,
+        only: Option<EpisodeId>,
+    ) -> BTreeMap<Name, OpenDeliveries> {
+        self.recaps.add_earlier_deliveries(&mut all, only);
+        all
+    }
+
+    /// Returns the changes of the totals of the closed issues.
+    pub(super) fn take_review(&mut self) -> Vec<Change> {
+        self.recaps.take_review(self.clock.now())
+    }
+
+    /// Returns the records of the mutes that have ended, each with its author.
+    pub(super) fn record_mute_ends(&mut self, ended: Vec<(Mute, String)>, now: DateTime<Utc>) -> Vec<Change> {
+        ended.into_iter().map(|(mute, author)| self.stories.log.mute_ended(mute, author, now)).collect()
+    }
+
+    /// Adds the worst state of its episode to each event that reports a recovery.
+    pub(super) fn add_problems(&self, events: &mut [IssueEvent], ledger: &Ledger) {
+        for event in events.iter_mut().filter(|event| event.is_closed() || event.is_recovered()) {
+            set_problem(event, self.recaps.problem(event.episode));
+            omit_stalled_streams(event, ledger);
+        }
+    }
+
+    /// Returns the deletions of old stories, and of the old closed episodes that are not needed.
+    pub(super) fn expire(
+        &mut self,
+        is_needed: impl Fn(&IssueKey, EpisodeId) -> bool,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let mut deletions = Vec::new();
+        for episode in self.closed.expire(is_needed, now) {
+            deletions.push(forget_issue(episode));
+            deletions.extend(self.evidence.forget(episode));
+        }
+        deletions.extend(self.stories.log.expire(now));
+        deletions
+    }
+
+    pub(super) fn closed(&self) -> Vec<Arc<IssueEvent>> {
+        self.closed.list()
+    }
+
+    pub(super) fn times_to_acknowledge(&self) -> &BTreeMap<Severity, ResponseTimes> {
+        &self.stories.times_to_acknowledge
+    }
+
+    pub(super) fn times_to_resolve(&self) -> &BTreeMap<Severity, ResponseTimes> {
+        &self.stories.times_to_resolve
     }
 
     /// Removes the readings of the `dropped` resources, except for their nodes that are still named or measured.

@@ -4,10 +4,11 @@ use std::borrow::Borrow;
 use std::sync::Arc;
 
 use tidegate_event::internal::is_only_for_detectors;
-use tidegate_event::{Event, Sample, Signal};
+use tidegate_event::{Event, Name, Sample, Signal};
 use tidegate_source::Intake;
 
 use super::Engine;
+use super::effects::Effects;
 use super::storage::{Lines, Paced};
 use crate::intake_queue::Input;
 
@@ -49,8 +50,9 @@ impl Engine {
 
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
-        self.issues.update_coverage(&self.sources.name(source), &intake.signals, self.clocks.machine.now());
-        self.take_signals(intake.signals, lines);
+        let name = self.sources.name(source);
+        self.issues.update_coverage(&name, &intake.signals, self.clocks.machine.now());
+        self.take_signals(intake.signals, &name, lines);
         let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
         if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
             lines.events.clear();
@@ -68,13 +70,13 @@ impl Engine {
         }
     }
 
-    fn take_signals(&mut self, signals: Vec<Signal>, lines: &mut Lines) {
+    fn take_signals(&mut self, signals: Vec<Signal>, source: &Name, lines: &mut Lines) {
         let mut signals = signals.into_iter();
         while let Some(signal) = signals.next() {
             // Most scraped metrics are only forwarded, so their further series bypass the detectors.
             let first = forwarded_sample(&signal).filter(|first| !self.issues.reads(&first.name));
             let further = first.map_or(0, |first| count_same_metric(first, signals.as_slice()));
-            self.take_signal(signal, lines);
+            self.take_signal(signal, source, lines);
             if further > 0 {
                 self.take_series(signals.by_ref().take(further), lines);
             }
@@ -94,14 +96,19 @@ impl Engine {
         }
     }
 
-    fn take_signal(&mut self, mut signal: Signal, lines: &mut Lines) {
+    fn take_signal(&mut self, mut signal: Signal, source: &Name, lines: &mut Lines) {
         if let Signal::Event(Event::Notification(notification)) = &mut signal {
             self.issues.latest().notifications.distinguish(notification);
         }
+        if let Some(round) = self.rounds.observe(&signal) {
+            let mut effects = self.issues.take_round(&round);
+            effects.changes.extend(self.history.add_round(&round));
+            self.apply(effects);
+        }
         let mut ratios = Vec::new();
         let effects = self.issues.take(&signal, &mut ratios);
-        if matches!(signal, Signal::Event(Event::Log(_))) {
-            self.storage.keep_log_issues(&effects.events);
+        if let Signal::Event(event @ Event::Log(_)) = signal {
+            return self.take_log_line(Arc::new(event), source, effects, lines);
         }
         self.apply(effects);
         for ratio in ratios {
@@ -109,10 +116,10 @@ impl Engine {
         }
         match signal {
             Signal::Event(Event::Metric(sample)) => self.take_sample(sample, lines),
-            Signal::Event(event @ Event::Log(_)) => {
-                let event = Arc::new(event);
-                self.issues.add_line(&event);
-                self.take_line(event, lines);
+            Signal::Views(round) if self.integrations.selects_essentials() => {
+                for sample in self.issue_counts.samples(&round, self.issues.ledger(), self.integrations.holds()) {
+                    self.take_line(Event::Metric(sample), lines);
+                }
             }
             Signal::Event(Event::Notification(notification)) => {
                 let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
@@ -124,8 +131,21 @@ impl Engine {
             Signal::Retired { .. } | Signal::Restored { .. } => {
                 self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
             }
-            Signal::Event(Event::Issue(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
+            Signal::Event(Event::Issue(_) | Event::Log(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
         }
+    }
+
+    /// Keeps a line before its `effects` are applied, so that it is in the evidence of an issue that it opens.
+    fn take_log_line(&mut self, event: Arc<Event>, source: &Name, mut effects: Effects, lines: &mut Lines) {
+        if let Event::Log(line) = &*event {
+            self.history.add_line(&event, &self.issues.locate(line), source);
+        }
+        if !effects.is_empty() {
+            self.storage.keep_log_issues(&effects.events);
+            effects.log_source = Some(source.clone());
+            self.apply(effects);
+        }
+        self.take_line(event, lines);
     }
 
     fn take_sample(&mut self, sample: Sample, lines: &mut Lines) {

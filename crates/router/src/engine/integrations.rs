@@ -15,7 +15,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::{
-    BatchLane, Events, Inhibitions, Integration, MetricSelection, Mute, OpenDeliveries, Pipeline, Recipient,
+    BatchLane, Events, Holds, Inhibitions, Integration, MetricSelection, Mute, OpenDeliveries, Pipeline, Recipient,
     RemovedIntegrations, RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
 };
 use tidegate_detect::Ledger;
@@ -207,10 +207,18 @@ impl Integrations {
         self.all.values().filter_map(|state| state.batch.as_ref()?.metrics().cloned())
     }
 
+    pub(super) fn holds(&self) -> &Holds {
+        self.pipeline.holds()
+    }
+
+    pub(super) fn selects_essentials(&self) -> bool {
+        self.all().any(|integration| integration.subscription().metrics().has_essential())
+    }
+
     /// Returns the essential metrics that a sample completes, if any integration selects them.
     pub(super) fn essentials(&mut self, sample: &Sample) -> Vec<Sample> {
         let mut derived = Vec::new();
-        if self.all().any(|integration| integration.subscription().metrics().has_essential()) {
+        if self.selects_essentials() {
             self.essentials.observe(sample, &mut derived);
         }
         derived

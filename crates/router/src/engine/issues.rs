@@ -4,20 +4,17 @@ mod acknowledgements;
 mod alerts;
 mod blind_spots;
 mod catalog;
-mod closed;
 mod coverage;
 mod detectors;
-mod evidence;
 mod labels;
 mod orphans;
 mod progress;
 mod readers;
-mod recaps;
 mod refusal_issue;
 mod retirement;
 mod shard;
-mod stories;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,18 +22,15 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_delivery::{
-    Notifications, OpenDeliveries, Record, RouterError, SavedEvents, Standing, forget_issue, is_group, issue_changed,
-    record_downtime, store_error as failed,
+    Notifications, Record, RouterError, SavedEvents, is_group, record_downtime, store_error as failed,
 };
-use tidegate_detect::internal::CoverageTracker;
-use tidegate_detect::internal::omit_stalled_streams;
+use tidegate_detect::internal::{CoverageTracker, Deployment, writer};
 use tidegate_detect::{
-    ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
+    ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, is_built_in_metric, is_permanent, set_problem};
+use tidegate_event::internal::{Audience, SUPPLY, Trace, is_built_in_metric, is_permanent, saved, set_times};
 use tidegate_event::{
-    ClusterChange, EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity,
-    Signal,
+    ClusterChange, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource, Sample, Signal,
 };
 use tidegate_store::{Change, StateStore};
 
@@ -45,19 +39,15 @@ use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
-use self::closed::Closed;
 use self::detectors::{Detectors, Panic};
-use self::evidence::Recorder;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
-use self::recaps::Recaps;
 use self::refusal_issue::RefusalIssue;
 use self::shard::Shard;
 pub(super) use self::shard::plain;
-use self::stories::Stories;
 use super::effects::Effects;
 use crate::demand::Demand;
-use crate::{Alert, AlertStatus, Mute, OWN_KINDS, Readings, ResponseTimes, RouterBuilder};
+use crate::{Alert, AlertStatus, OWN_KINDS, Readings, RouterBuilder};
 
 pub(super) struct Issues {
     clock: Arc<dyn Clock>,
@@ -72,7 +62,6 @@ pub(super) struct Issues {
     /// The findings that the ledger has not seen yet.
     findings: Vec<Finding>,
     ratios: Ratios,
-    rounds: ClusterRounds,
     readings: Readings,
     alerts: Alerts,
     refusal_issue: RefusalIssue,
@@ -80,10 +69,6 @@ pub(super) struct Issues {
     catalog: Catalog,
     /// The resources that are measured, although no source may name them.
     measured: Vec<Resource>,
-    closed: Closed,
-    stories: Stories,
-    recaps: Recaps,
-    evidence: Recorder,
     shard: Shard,
     acknowledgement_timeout: Option<Duration>,
     /// The number of invalid signals.
@@ -107,13 +92,6 @@ impl Issues {
         let state = Arc::clone(&parts.state);
         let catalog = Catalog::find(&*state, Catalog::KEY).await;
         let catalog = catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default();
-        let stories = Stories::load(&*state, &saved.events).await;
-        let stories = stories.map_err(|error| failed("cannot read the stories", error))?;
-        let evidence =
-            Recorder::load(&*state, saved).await.map_err(|error| failed("cannot read the evidence", error))?;
-        let closed = Closed::load(saved);
-        let recaps = Recaps::load(&*state, saved).await;
-        let recaps = recaps.map_err(|error| failed("cannot read the totals of the closed issues", error))?;
         let progress = Progress::load(&*state, std::mem::take(&mut parts.state_identity), parts.clock.now()).await;
         let progress = progress.map_err(|error| failed("cannot read the progress of the detectors", error))?;
         let mut ledger = Ledger::new(parts.random.fork());
@@ -151,18 +129,13 @@ impl Issues {
             coverage,
             detected,
             findings: Vec::new(),
-            rounds: ClusterRounds::default(),
             ratios: Ratios::standard(),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),
-            closed,
             notifications: std::mem::take(&mut saved.notifications),
             catalog,
             measured: std::mem::take(&mut parts.measured),
-            stories,
-            recaps,
-            evidence,
             acknowledgement_timeout: parts.acknowledgement_timeout,
             refused: 0,
         })
@@ -227,20 +200,45 @@ impl Issues {
         is_built_in_metric(metric) || self.detectors.require(metric)
     }
 
+    /// Processes a gossip round, before its signal.
+    pub(super) fn take_round(&mut self, round: &ClusterRound<'_>) -> Effects {
+        let has_moved = round.state.changes.contains(&ClusterChange::Moved);
+        let mut effects = if has_moved { self.close_former_cluster(&round.views.resource) } else { Effects::default() };
+        effects.events.extend(self.ledger.observe_round(round));
+        effects
+    }
+
+    /// Returns the node that wrote a line. That of a pod belongs to its polled node.
+    pub(super) fn locate<'a>(&mut self, line: &'a LogRecord) -> Cow<'a, Resource> {
+        let mut writer = writer(line);
+        if let Cow::Owned(pod) = &mut writer
+            && let Some(node) = self.ledger.polled_node(pod)
+        {
+            self.coverage.locate(node, &line.resource);
+            pod.node = Some(node.clone());
+        }
+        writer
+    }
+
+    /// Returns the recent values of an issue, if only its detector has them.
+    pub(super) fn trace(&mut self, issue: &IssueEvent) -> Option<Trace> {
+        let mut trace = None;
+        self.call_detectors(None, |detector, _| {
+            if *detector.kind() == **issue.key.kind() {
+                trace = detector.trace(issue);
+            }
+        });
+        trace
+    }
+
     /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
-        if let Some(round) = self.rounds.observe(signal) {
-            if round.state.changes.contains(&ClusterChange::Moved) {
-                effects = self.close_former_cluster(&round.views.resource);
-            }
-            effects.events.extend(self.ledger.observe_round(&round));
-            self.evidence.add_round(&round);
-            effects.changes.extend(self.stories.clusters.observe(&round));
-        }
         match signal {
             Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks || *sample.name == *SUPPLY => {}
-            Signal::Event(Event::Metric(sample)) if *sample.name == *PLATFORM => self.ledger.observe(sample),
+            Signal::Event(Event::Metric(sample)) if sample.payload::<Deployment>().is_some() => {
+                self.ledger.observe(sample);
+            }
             Signal::Event(Event::Issue(issue)) => {
                 self.refused += 1;
                 tracing::warn!(
@@ -300,45 +298,6 @@ impl Issues {
         self.apply_findings(effects);
     }
 
-    /// Returns the changes that save an event of an issue or a group. `standings`: those of an issue that has just closed.
-    pub(super) fn record(
-        &mut self,
-        event: &IssueEvent,
-        standings: Vec<Standing>,
-    ) -> impl Iterator<Item = Change> + use<> {
-        issue_changed(event);
-        self.evidence.observe(event, &self.readings);
-        if event.is_closed() {
-            self.closed.add(self.recaps.at_worst(event));
-        }
-        std::iter::once(self.recaps.save(event, standings)).chain(self.stories.observe(event, self.clock.now()))
-    }
-
-    /// Records that an integration has received an issue, if that is still open.
-    pub(super) fn record_delivery(&mut self, issue: &IssueKey, integration: &Name) -> Option<Change> {
-        self.recaps.add_notified(self.ledger.find(issue)?, integration)
-    }
-
-    /// Adds the [recorded](Self::record_delivery) deliveries of all open issues, or `only` of one.
-    pub(super) fn with_earlier_deliveries(
-        &self,
-        mut all: BTreeMap<Name, OpenDeliveries>,
-        only: Option<EpisodeId>,
-    ) -> BTreeMap<Name, OpenDeliveries> {
-        self.recaps.add_earlier_deliveries(&mut all, only);
-        all
-    }
-
-    /// Returns the changes of the totals of the closed issues.
-    pub(super) fn take_review(&mut self) -> Vec<Change> {
-        self.recaps.take_review(self.clock.now())
-    }
-
-    /// Returns the records of the mutes that have ended, each with its author.
-    pub(super) fn record_mute_ends(&mut self, ended: Vec<(Mute, String)>, now: DateTime<Utc>) -> Vec<Change> {
-        ended.into_iter().map(|(mute, author)| self.stories.log.mute_ended(mute, author, now)).collect()
-    }
-
     /// Passes the time to the ledger, and to the detectors. Silence is not reported while the sources are catching up.
     pub(super) fn tick(&mut self, is_catching_up: bool, now: DateTime<Utc>) -> Effects {
         let mut effects = Effects::default();
@@ -361,14 +320,6 @@ impl Issues {
         self.call_detectors(None, |detector, _| detector.step_clock(step));
     }
 
-    /// Adds the worst state of its episode to each event that reports a recovery.
-    pub(super) fn add_problems(&self, events: &mut [IssueEvent]) {
-        for event in events.iter_mut().filter(|event| event.is_closed() || event.is_recovered()) {
-            set_problem(event, self.recaps.problem(event.episode));
-            omit_stalled_streams(event, &self.ledger);
-        }
-    }
-
     /// Closes the alerts that were not sent again, and the issue for refused ones.
     pub(super) fn check_alerts(&mut self, now: DateTime<Utc>) -> Effects {
         let mut effects = self.alerts.check(&mut self.ledger, now);
@@ -381,21 +332,6 @@ impl Issues {
     /// Gives the senders time to repeat their alerts, because the router cannot receive any.
     pub(super) fn postpone_alerts(&mut self, now: DateTime<Utc>) {
         self.alerts.postpone(now);
-    }
-
-    /// Returns the deletions of old stories, and of the old closed episodes that are not needed.
-    pub(super) fn expire(
-        &mut self,
-        is_needed: impl Fn(&IssueKey, EpisodeId) -> bool,
-        now: DateTime<Utc>,
-    ) -> Vec<Change> {
-        let mut deletions = Vec::new();
-        for episode in self.closed.expire(is_needed, now) {
-            deletions.push(forget_issue(episode));
-            deletions.extend(self.evidence.forget(episode));
-        }
-        deletions.extend(self.stories.log.expire(now));
-        deletions
     }
 
     /// Returns whether an issue about the router itself is open. `key` is without the shard.
@@ -486,10 +422,6 @@ impl Issues {
         all
     }
 
-    pub(super) fn closed(&self) -> Vec<Arc<IssueEvent>> {
-        self.closed.list()
-    }
-
     pub(super) fn alerts(&self) -> Vec<AlertStatus> {
         self.alerts.list(&self.ledger)
     }
@@ -498,16 +430,11 @@ impl Issues {
         self.refused
     }
 
-    pub(super) fn times_to_acknowledge(&self) -> &BTreeMap<Severity, ResponseTimes> {
-        &self.stories.times_to_acknowledge
-    }
-
-    pub(super) fn times_to_resolve(&self) -> &BTreeMap<Severity, ResponseTimes> {
-        &self.stories.times_to_resolve
-    }
-
     fn own_key(&self, key: IssueKey) -> IssueKey {
-        self.shard.key(key, &self.ledger)
+        let times = saved(&key).times;
+        let mut key = self.shard.key(key, &self.ledger);
+        set_times(&mut key, times);
+        key
     }
 
     /// Shows a signal and its ratios to the detectors.
@@ -564,10 +491,8 @@ impl Issues {
             let (key, at) = (finding.key.clone(), finding.at);
             if let Some(event) = self.ledger.apply(finding) {
                 effects.events.push(event);
-            } else if let Some(delayed) = self.ledger.delayed(&key, at) {
-                // The worst value often lies between two events.
-                self.recaps.observe_delayed(&delayed);
-                self.evidence.add_values(&delayed);
+            } else {
+                effects.delayed.extend(self.ledger.delayed(&key, at));
             }
         }
     }

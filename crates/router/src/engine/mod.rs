@@ -14,6 +14,7 @@ mod freezes;
 mod history;
 mod inputs;
 mod integrations;
+mod issue_counts;
 mod issues;
 mod listeners;
 mod mutes;
@@ -28,6 +29,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{later, sooner};
+use tidegate_detect::ClusterRounds;
 use tidegate_event::Name;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
@@ -38,6 +40,7 @@ use self::effects::Effects;
 use self::freezes::Freezes;
 use self::history::History;
 use self::integrations::{Finished, Integrations};
+use self::issue_counts::IssueCounts;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
 use self::issues::{Configured, Issues};
 use self::listeners::Listeners;
@@ -54,6 +57,8 @@ pub(crate) struct Engine {
     sources: Sources,
     issues: Issues,
     history: History,
+    rounds: ClusterRounds,
+    issue_counts: IssueCounts,
     mutes: Mutes,
     integrations: Integrations,
     listeners: Listeners,
@@ -150,7 +155,7 @@ impl Engine {
             self.prepare_last_stop();
         }
         self.save_progress(true);
-        self.storage.add(self.issues.take_review());
+        self.storage.add(self.history.take_review());
         let mut end = self.storage.end_of_bulk().await;
         let deadline = later(self.clocks.steady.now(), grace);
         self.integrations.begin_stop();
@@ -201,16 +206,21 @@ impl Engine {
             return;
         }
         self.issues.take_reports(&mut effects);
-        self.issues.add_problems(&mut effects.events);
+        for update in &effects.delayed {
+            self.history.add_delayed(update);
+        }
+        self.history.add_problems(&mut effects.events, self.issues.ledger());
         self.storage.add(effects.changes);
         for event in effects.events.iter().chain(&effects.group_events) {
-            self.storage.add(self.issues.record(event, self.integrations.standings_at_close(event)));
+            let standings = self.integrations.standings_at_close(event);
+            self.storage.add(self.history.record(event, standings, effects.log_source.as_ref()));
+            self.issue_counts.invalidate();
             self.mutes.observe(event);
             self.has_service_change |= services::is_stream(event);
             self.integrations.keep_for_absent(event);
         }
         for (member, integration) in &effects.held_members {
-            self.storage.add(self.issues.record_delivery(member, integration));
+            self.storage.add(self.history.record_delivery(member, integration, self.issues.ledger()));
         }
         for event in effects.events {
             if event.is_closed() {
@@ -304,9 +314,10 @@ impl Engine {
         }
         self.refuse_unsaved_requests();
         self.check_mutes();
+        self.issue_counts.invalidate();
         self.storage.add_later(self.integrations.clean_up(now));
-        self.storage.add_later(self.issues.take_review());
-        self.storage.add_later(self.issues.expire(|issue, episode| self.integrations.needs(issue, episode), date));
+        self.storage.add_later(self.history.take_review());
+        self.storage.add_later(self.history.expire(|issue, episode| self.integrations.needs(issue, episode), date));
         self.storage.delete_lines(self.integrations.delivered_to().filter(|_| !self.additions.needs_lines()));
         self.storage.probe_state(now);
     }
@@ -325,7 +336,8 @@ impl Engine {
     fn save_progress(&mut self, is_last: bool) {
         if !self.storage.is_state_failing() {
             self.step(|engine| engine.issues.save_progress(is_last));
-            self.storage.add_later(self.issues.save_evidence(is_last, self.clocks.machine.now()));
+            self.storage.add_later(self.history.save_evidence(is_last, |issue| self.issues.trace(issue)));
+            self.storage.add_later(self.history.save_worst(is_last, self.issues.ledger()));
             self.storage.add_later(self.history.take_changes(is_last, self.clocks.machine.now()));
         }
     }
@@ -336,7 +348,7 @@ impl Engine {
         let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
         let checked = self.mutes.check(now, is_changing);
         self.storage.add_later(checked.changes);
-        self.storage.add_later(self.issues.record_mute_ends(checked.ended, now));
+        self.storage.add_later(self.history.record_mute_ends(checked.ended, now));
         if let Some(active) = checked.active {
             self.integrations.set_mutes(active, self.issues.ledger());
         }

@@ -49,7 +49,9 @@ impl Engine {
     pub(super) async fn remove_integration(&mut self, name: &Name) -> Result<(), RouterError> {
         let received = self.integrations.received_by(name, self.issues.ledger());
         let mut effects = self.integrations.remove(name).await?;
-        effects.changes.extend(received.iter().filter_map(|issue| self.issues.record_delivery(issue, name)));
+        effects.changes.extend(
+            received.iter().filter_map(|issue| self.history.record_delivery(issue, name, self.issues.ledger())),
+        );
         effects.changes.extend(self.additions.remove(Added::Integration(name)));
         self.apply(effects);
         let cause = "The integration is not configured any more.";

@@ -59,7 +59,7 @@ impl Engine {
                 drop(reply.send(issue.map(|issue| self.deliveries(Some(issue)))));
             }
             Request::StoreFailing(reply) => drop(reply.send(self.store_failing())),
-            Request::Closed(reply) => drop(reply.send(self.issues.closed())),
+            Request::Closed(reply) => drop(reply.send(self.history.closed())),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
             Request::Pending(cluster, reply) => {
@@ -83,7 +83,7 @@ impl Engine {
     /// Returns the delivery states of all open issues, or `only` of one.
     fn deliveries(&self, only: Option<&IssueEvent>) -> BTreeMap<Name, OpenDeliveries> {
         let current = self.integrations.deliveries(only);
-        self.issues.with_earlier_deliveries(current, only.map(|issue| issue.episode))
+        self.history.with_earlier_deliveries(current, only.map(|issue| issue.episode))
     }
 
     async fn execute(&mut self, command: Command, inbox: &mut mpsc::Receiver<Input>) -> Result<(), RouterError> {
@@ -147,7 +147,11 @@ impl Engine {
         let mut issues = with_listed(issues, self.issues.ledger().open(), self.integrations.all());
         change.validate(self.clocks.machine.now())?;
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        self.step(|engine| engine.issues.acknowledge(&mut issues, change));
+        let mut effects = self.issues.acknowledge(&mut issues, change);
+        if let AcknowledgementChange::TakeBack(author) = change {
+            effects.changes.extend(self.history.take_back(&issues, author));
+        }
+        self.apply(effects);
         Ok(Requested::Acknowledgement(issues))
     }
 
@@ -191,7 +195,11 @@ impl Engine {
             match requested {
                 Requested::Mute(change) => self.storage.add([self.mutes.record(change.id())]),
                 Requested::Acknowledgement(before) => {
-                    self.step(|engine| engine.issues.restore_acknowledgements(&before));
+                    let mut effects = self.issues.restore_acknowledgements(&before);
+                    effects
+                        .changes
+                        .extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
+                    self.apply(effects);
                 }
                 Requested::Close | Requested::Save => {}
             }
@@ -203,8 +211,7 @@ impl Engine {
     }
 
     fn snapshot(&self) -> Snapshot {
-        let mut issues: Vec<IssueEvent> =
-            self.issues.ledger().open().cloned().chain(self.integrations.groups()).collect();
+        let mut issues: Vec<IssueEvent> = self.issues.ledger().current().chain(self.integrations.groups()).collect();
         issues.sort_by(|a, b| a.key.cmp(&b.key));
         let missing_data = self.issues.missing_data();
         Snapshot {
@@ -223,8 +230,8 @@ impl Engine {
             store_failing: self.store_failing(),
             bulk_bytes: self.storage.bulk_bytes(),
             refused: self.issues.refused(),
-            times_to_acknowledge: self.issues.times_to_acknowledge().clone(),
-            times_to_resolve: self.issues.times_to_resolve().clone(),
+            times_to_acknowledge: self.history.times_to_acknowledge().clone(),
+            times_to_resolve: self.history.times_to_resolve().clone(),
         }
     }
 }

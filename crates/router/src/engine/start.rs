@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidegate_base::Clock;
 use tidegate_delivery::{Events, Integration, RouterError, SavedEvents, migrate, store_error as failed};
+use tidegate_detect::ClusterRounds;
 use tidegate_event::Name;
 
 use super::Engine;
@@ -12,6 +13,7 @@ use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::history::History;
 use super::integrations::Integrations;
+use super::issue_counts::IssueCounts;
 use super::issues::Issues;
 use super::listeners::Listeners;
 use super::mutes::Mutes;
@@ -34,8 +36,7 @@ impl Engine {
         let additions = Additions::load(&mut parts, &saved.events, &saved.notifications, clocks.steady.now()).await;
         let (additions, changes) =
             additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
-        let history =
-            History::load(&mut parts).await.map_err(|error| failed("cannot read the daily history", error))?;
+        let history = History::load(&mut parts, &mut saved).await?;
         let issues = Issues::load(&mut parts, Arc::clone(&handle.detected), &mut saved).await?;
         let (integrations, deletions) =
             Integrations::restore(&mut parts, stores.clone(), &saved.events, issues.ledger(), issues.shard()).await?;
@@ -52,6 +53,8 @@ impl Engine {
             sources,
             issues,
             history,
+            rounds: ClusterRounds::default(),
+            issue_counts: IssueCounts::default(),
             mutes: mutes.map_err(|error| failed("cannot read the mutes", error))?,
             integrations,
             listeners: Listeners::new(

@@ -6,6 +6,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::Advice;
 use tidegate_detect::kinds::FigureInput;
 use tidegate_event::{ClusterState, ClusterViews, Name, Presence, Resource, Sample};
 
@@ -27,7 +28,7 @@ struct Cluster {
     /// The only leader in the last round.
     leader: Option<Resource>,
     log: LogMeter,
-    advice: Name,
+    advice: Vec<String>,
 }
 
 impl Clusters {
@@ -64,15 +65,15 @@ impl Clusters {
         }
     }
 
-    pub(super) fn set_advice(&mut self, sample: &Sample) {
+    pub(super) fn set_advice(&mut self, advice: &Advice, sample: &Sample) {
         let Some(cluster) = entry(&mut self.all, key(sample.resource.cluster.as_ref())) else { return };
         cluster.at = sample.at;
-        cluster.advice = sample.labels.value("text").cloned().unwrap_or_default();
+        cluster.advice.clone_from(&advice.0);
     }
 
     pub(super) fn clear_advice(&mut self) {
         for cluster in self.all.values_mut() {
-            cluster.advice = Name::default();
+            cluster.advice.clear();
         }
     }
 
@@ -120,7 +121,7 @@ impl Clusters {
             figures.stream_cache_hits = leader.and_then(|leader| leader.cache_hits(now));
             figures.bytes_per_second =
                 cluster.leader.as_ref().and_then(|_| cluster.log.growth.current(now)?.per_second());
-            figures.advice = cluster.advice.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
+            figures.advice.clone_from(&cluster.advice);
         }
         if let Some(history) = self.daily.get(&resource) {
             figures.bytes_per_day = history.days.average(now.date_naive());

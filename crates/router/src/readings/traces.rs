@@ -7,8 +7,8 @@ use foldhash::HashMap;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use tidegate_delivery::{Course, NodeRecord};
-use tidegate_detect::internal::{COMMIT_WAIT, CONSUMER_LAG, FAILED_CALLS};
-use tidegate_detect::kinds::Consumers;
+use tidegate_detect::internal::{COMMIT_WAIT, CONSUMER_LAG, ConsumerFigure, FAILED_CALLS};
+use tidegate_detect::kinds::ConsumerStatus;
 use tidegate_detect::kinds::charts::{BACKLOG, LIVE_NODES, PARKED, PROGRESS, WRITES};
 use tidegate_event::internal::{Resolution, Trace};
 use tidegate_event::{ClusterState, Commits, Name, Resource, Sample};
@@ -93,22 +93,24 @@ impl Traces {
         }
     }
 
-    /// Records a sample that `consumers` has processed. Ignores those without a chart.
-    pub(super) fn observe(&mut self, sample: &Sample, consumers: &Consumers) -> Option<()> {
-        let part = || Some(in_cluster(sample, Some(consumers.find(sample)?.part())));
+    /// Records the figure that a sample has completed, if it has a chart.
+    pub(super) fn add_figure(&mut self, consumer: &ConsumerStatus, figure: ConsumerFigure, sample: &Sample) {
+        let (metric, value) = match figure {
+            ConsumerFigure::Parked(count) => ((PARKED, "{message}"), count),
+            ConsumerFigure::Progress(Some(share)) => ((PROGRESS, "1"), share),
+            ConsumerFigure::Backlog(Some(backlog)) => ((BACKLOG, backlog.unit()), backlog.size),
+            _ => return,
+        };
+        self.add(in_cluster(sample, Some(consumer.part())), metric, sample.at, value);
+    }
+
+    /// Records a sample. Ignores those without a chart.
+    pub(super) fn observe(&mut self, sample: &Sample) -> Option<()> {
         let (resource, metric, value) = match &*sample.name {
             FAILED_CALLS => (sample.resource.clone(), (FAILED_CALLS, "1"), sample.value()),
             CONSUMER_LAG => {
                 let part = format!("consumer {}", sample.labels.value("consumer")?);
                 (in_cluster(sample, Some(part)), (CONSUMER_LAG, "s"), sample.value())
-            }
-            PARKED => (part()?, (PARKED, "{message}"), sample.value()),
-            "kurrentdb.projection_progress" if sample.value() > 0.0 => (part()?, (PROGRESS, "1"), sample.value()),
-            name if name.ends_with("_event_number") || name.ends_with("_event_commit_position") => {
-                let consumer = consumers.find(sample)?;
-                let (backlog, unit) =
-                    (consumer.fresh_backlog()?, if consumer.is_backlog_in_bytes { "By" } else { "{event}" });
-                (part()?, (BACKLOG, unit), backlog)
             }
             _ => return None,
         };

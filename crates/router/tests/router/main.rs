@@ -15,6 +15,8 @@ mod detector_inputs;
 mod digest;
 mod duplicates;
 mod escalations;
+mod essentials;
+mod evidence;
 mod failing_detectors;
 mod feed;
 mod handle;

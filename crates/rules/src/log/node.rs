@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{Gap, Subject};
 use tidegate_detect::{Condition, Finding, IssueDetails, SeriesState, SeriesStatus};
 use tidegate_event::internal::LOGS_PART;
+use tidegate_event::internal::ProblemTimes;
 use tidegate_event::{IssueEvent, LogRecord, Resource};
 
 use super::OTHER_NODES;
@@ -73,6 +74,15 @@ impl Node {
     pub(super) fn note_line(&mut self) {
         self.seen = None;
         self.end_gap();
+    }
+
+    /// Returns the times of the first and the last matching line of its issue.
+    pub(super) fn times(&self) -> ProblemTimes {
+        let total = self.issue.as_ref().and_then(|issue| issue.total);
+        ProblemTimes {
+            began_at: total.map(|total| total.since),
+            last_seen_at: self.lines.back().map(|line| line.written),
+        }
     }
 
     pub(super) fn end_gap(&mut self) {

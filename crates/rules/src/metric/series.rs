@@ -16,7 +16,7 @@ use super::settings::{Settings, Trigger};
 use super::texts::{self, Unit};
 
 /// The shortest time between findings that only change the value. Their texts are costly.
-const REPORT_INTERVAL: i64 = 60_000;
+const REPORT_INTERVAL: i64 = 10_000;
 /// The share by which a new extreme must differ to be reported at once, so that the issue records its worst value.
 const CLEARLY_WORSE: f64 = 0.05;
 
@@ -430,11 +430,7 @@ impl Subject for Series {
     }
 
     fn resume(&mut self, issue: &IssueEvent, settings: &Settings, _now: Option<i64>) {
-        let held = match settings.trigger {
-            Trigger::Limit { open, .. } => open.duration,
-            Trigger::Absent(duration) => duration,
-        };
-        let began = issue.opened_at.timestamp_millis() - held;
+        let began = issue.began_at().timestamp_millis();
         let is_critical = settings.critical.is_some() && issue.severity == Severity::Critical;
         self.issue.get_or_insert(Box::new(Issue { is_critical, ..Issue::new(began) }));
     }

@@ -203,7 +203,7 @@ impl Settings {
     fn open(&self, resource: Resource, labels: &Labels, details: IssueDetails, began: i64, at: i64) -> Finding {
         let key = self.alert.key(resource, labels);
         let details = self.alert.render(&key, details, date(began));
-        Finding::new(key, Condition::Met(details), date(at))
+        Finding::new(key.with_began_at(date(began)), Condition::Met(details), date(at))
     }
 
     fn finding(&self, resource: Resource, labels: &Labels, condition: Condition, at: i64) -> Finding {

@@ -46,7 +46,7 @@ impl Clock for ScriptedClock {
 }
 
 /// Returns a sink that receives the same events as the console sink.
-fn sink(events: Events) -> MockSink {
+pub(crate) fn sink(events: Events) -> MockSink {
     let mut sink = MockSink::new();
     sink.expect_profile().return_const(Profile::new("console").with_separate_updates());
     sink.expect_probe().never();

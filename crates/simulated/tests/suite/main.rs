@@ -1,7 +1,11 @@
 //! Tests of the source and of the public interface.
 
+#[path = "../shared/console.rs"]
+#[expect(dead_code, reason = "only the replays compare texts")]
+mod console;
 mod console_format;
 mod coverage;
+mod facts;
 mod healthy;
 #[path = "../shared/monitor.rs"]
 mod monitor;

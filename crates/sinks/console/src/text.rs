@@ -79,7 +79,8 @@ impl Text {
             self.field(&link.title.to_lowercase(), &link.url, out);
         }
         self.evidence(issue, out);
-        self.field(if issue.is_closed() { "duration" } else { "since" }, &lifetime(issue), out);
+        let (name, times) = lifetime(issue);
+        self.field(name, &times, out);
         let episode = issue.episode.to_string();
         let short = episode.rsplit('-').next().unwrap_or(&episode);
         self.field("issue", &format!("{}, episode {short}", issue.key.kind()), out);
@@ -202,16 +203,15 @@ fn head(at: DateTime<Utc>, state: (&str, Style), severity: (&str, Style), out: &
     let _ = write!(out, "{}  {style}{state:7}{style:#}  {colour}{severity:width$}{colour:#}  ", figure::time(at));
 }
 
-/// Returns start and duration: `2026-11-24 02:55:00 UTC (5 min)`, or `5 min (opened 2026-11-24 02:55:00 UTC)` if
-/// closed.
-fn lifetime(issue: &IssueEvent) -> String {
-    let (opened, duration) = (figure::time(issue.opened_at), figure::span(issue.at - issue.opened_at));
-    if issue.is_closed() {
-        format!("{duration} (opened {opened})")
-    } else if issue.at > issue.opened_at {
-        format!("{opened} ({duration})")
-    } else {
-        opened
+/// Returns the field with the start and the duration of the problem.
+fn lifetime(issue: &IssueEvent) -> (&'static str, String) {
+    let (began, duration) = (figure::time(issue.began_at()), figure::span(issue.duration()));
+    let start = if issue.began_at() < issue.opened_at { "began" } else { "opened" };
+    match (issue.is_closed(), issue.duration().is_zero()) {
+        (true, true) => ("occurred", began),
+        (true, false) => ("duration", format!("{duration} ({start} {began})")),
+        (false, true) => ("since", began),
+        (false, false) => ("since", format!("{began} ({duration})")),
     }
 }
 

@@ -68,7 +68,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
         titled("What to do: ", cut(&issue.remedy, REMEDY)),
         links,
-        titled("Where: ", resource) + "Since: " + &figure::since(issue.opened_at, issue.at),
+        titled("Where: ", resource) + "Since: " + &issue.since(),
         titled("Measured:\n", measurements(issue)),
         footer(issue),
     ])
@@ -103,6 +103,11 @@ pub(crate) fn close(issue: &IssueEvent) -> Value {
     let note = paragraphs([
         cut(&issue.cause, CAUSE),
         format!("Closed after {}. Opened {}.", figure::span(issue.at - issue.opened_at), figure::time(issue.opened_at)),
+        if issue.duration() == issue.at - issue.opened_at {
+            String::new()
+        } else {
+            format!("Problem seen: {}.", issue.since())
+        },
         titled("Measured:\n", measurements(issue)),
         footer(issue),
     ]);

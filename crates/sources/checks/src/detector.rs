@@ -135,7 +135,7 @@ impl CheckDetector {
             (self.state, self.attempts.failing_since) = (SeriesState::Ok, None);
             Condition::Cleared { cause, evidence: reading.into_iter().collect() }
         };
-        Finding::new(self.key.clone(), condition, at)
+        Finding::new(self.key.clone().with_began_at(self.attempts.failing_since.unwrap_or(at)), condition, at)
     }
 }
 
@@ -154,7 +154,7 @@ impl Detector for CheckDetector {
             return;
         }
         if issue.key.resource() == self.key.resource() {
-            (self.state, self.attempts.failing_since) = (SeriesState::Open, Some(issue.opened_at));
+            (self.state, self.attempts.failing_since) = (SeriesState::Open, Some(issue.began_at()));
         } else {
             let cause =
                 format!("The configuration of {} has changed, and no longer covers this issue.", self.key.kind());

@@ -8,9 +8,8 @@ use chrono::{DateTime, Utc};
 use futures::future::{join, join_all};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::{
-    COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, WRITER_BLOCKED, safeguard,
+    Advice, COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, Restarts, WRITER_BLOCKED, safeguard,
 };
-use tidegate_event::internal::ADVICE;
 use tidegate_event::{
     ClusterState, ClusterViews, Commits, Cursor, Name, NodeState, Presence, Resource, Sample, SampleKind, Signal,
 };
@@ -173,9 +172,8 @@ impl GossipPoller {
         }
         let advice = review_gossip(round);
         let had_advice = std::mem::replace(&mut self.has_advice, !advice.is_empty());
-        let sample = Sample::new(ADVICE, self.cluster.clone(), advice.len() as f64, "1", round.views.at).ok()?;
-        let labels = [("text", advice.join("\n"))].into_iter().collect();
-        (had_advice || self.has_advice).then(|| sample.with_labels(labels).into())
+        let sample = Sample::carrying(Advice::METRIC, self.cluster.clone(), Advice(advice), round.views.at);
+        (had_advice || self.has_advice).then(|| sample.into())
     }
 
     /// Returns the nodes whose certificates this round reads. Each needs a new connection, so frequent rounds skip them.
@@ -242,18 +240,19 @@ impl GossipPoller {
     /// Returns the samples for the issue `node-restarting`.
     fn recent_starts(&mut self, round: &Round) -> Vec<Signal> {
         let mut samples = Vec::new();
-        let mut add = |node: &Name, successor: Option<&str>, starts: usize| {
+        let mut add = |node: &Name, successor: Option<&str>, starts: usize, times: Option<Restarts>| {
             let (resource, at) = (self.cluster.clone().with_node(node.clone()), round.views.at);
             let origin = Origin { resource: &resource, at };
             samples.extend(successor.and_then(|address| origin.gauge(NEW_ADDRESS, &[("address", address)], 1.0)));
+            samples.extend(times.map(|times| Sample::carrying(Restarts::METRIC, resource.clone(), times, at)));
             samples.extend(Sample::new(RECENT_STARTS, resource, starts as f64, "{start}", at));
         };
-        round.starts.iter().for_each(|count| add(&count.name, count.successor.as_deref(), count.starts));
+        round.starts.iter().for_each(|count| add(&count.name, count.successor.as_deref(), count.starts, count.times));
         // This closes an issue from before the source was opened, if its cursor was lost.
         if self.starts_known_at.take_if(|at| *at <= Instant::now() && round.state.leader().is_some()).is_some() {
             let quiet =
                 round.state.nodes.iter().filter(|node| round.starts.iter().all(|count| count.name != node.name));
-            quiet.for_each(|node| add(&node.name, None, 0));
+            quiet.for_each(|node| add(&node.name, None, 0, None));
         }
         samples.into_iter().map(Signal::from).collect()
     }

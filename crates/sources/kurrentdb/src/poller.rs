@@ -1,8 +1,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Audience, Need, PLATFORM, Supply};
-use tidegate_event::{Cursor, Name, Signal};
+use tidegate_detect::internal::Deployment;
+use tidegate_event::internal::{Audience, Need, Supply};
+use tidegate_event::{Cursor, Name, Sample, Signal};
 use tidegate_source::{Intake, SourceError, SourceErrorKind};
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, Id, JoinSet};
@@ -192,10 +193,11 @@ fn platform(inner: &Inner) -> Option<Signal> {
     if inner.platform == Platform::default() && !has_token {
         return None;
     }
-    let labels =
-        [("runs_on", inner.platform.as_str()), ("authentication", if has_token { "token" } else { "password" })];
-    let origin = Origin { resource: &inner.cluster, at: inner.client.clock.system_time() };
-    origin.gauge(PLATFORM, &labels, 1.0).map(Signal::from)
+    let deployment = Deployment { runs_on: inner.platform.as_str(), uses_token: has_token };
+    Some(
+        Sample::carrying(Deployment::METRIC, inner.cluster.clone(), deployment, inner.client.clock.system_time())
+            .into(),
+    )
 }
 
 /// Returns the list of the configured consumers, which closes the issues of removed ones.

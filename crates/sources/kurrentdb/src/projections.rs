@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
-use tidegate_detect::internal::{MISSED_WRITE, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
+use tidegate_detect::internal::{MISSED_WRITE, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON, TRANSITION};
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Labels, Name, Sample, text};
 
@@ -320,11 +320,7 @@ fn add_work(
         let gauges = included.filter_map(|(metric, value)| origin.gauge(metric, &[], value?));
         work.extend(gauges.map(|gauge| gauge.with_labels(labels.clone())));
         if let Some(status) = transition(projection) {
-            work.extend(origin.gauge(
-                "kurrentdb.projection_transition",
-                &[("projection", name), ("status", status)],
-                1.0,
-            ));
+            work.extend(origin.gauge(TRANSITION, &[("projection", name), ("status", status)], 1.0));
         }
     }
     samples.extend(work);

@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use futures::future::join_all;
 use http::StatusCode;
 use serde_json::Value;
-use tidegate_detect::internal::{DETAILS_MISSING, MIN_CHECKPOINT};
+use tidegate_detect::internal::{ConsumerReading, DETAILS_MISSING, MIN_CHECKPOINT, SubscriptionReading};
 use tidegate_event::Sample;
 use tidegate_event::internal::{Audience, Request, Shortage};
 use tokio::time::Instant;
@@ -53,8 +53,6 @@ const FIRST_DETAILS: u32 = 2;
 const DETAILS_INTERVAL: u32 = 4;
 /// The backlog below which the last known event is the end of the stream. By default, the server reads 500 events ahead.
 const READ_AHEAD: f64 = 200.0;
-/// The number of the last event of a hard-deleted stream.
-const TOMBSTONE: f64 = i64::MAX as f64;
 
 /// The persistent subscriptions of a leader.
 pub(crate) struct Subscriptions {
@@ -75,17 +73,9 @@ pub(crate) struct Subscriptions {
 /// The values that show whether a subscription may have an issue.
 #[derive(Default)]
 struct Subscription {
-    parked: f64,
-    in_flight: f64,
-    connections: Option<f64>,
-    delivered: f64,
-    /// The checkpoint in a stream. That of `$all` does not show what was delivered.
-    checkpoint: Option<f64>,
-    end: f64,
+    reading: SubscriptionReading,
     /// Whether events wait, and none was delivered since they arrived.
     is_waiting: bool,
-    /// The checkpoint in a stream or in `$all`.
-    position: f64,
     /// The number of scrapes with work and without a checkpoint, since the details were last read.
     stuck_for: u32,
     details: Details,
@@ -184,7 +174,7 @@ impl Subscriptions {
 
     fn undecided(&self) -> impl Iterator<Item = (&Key, &Subscription)> {
         // A group that cannot read its stream has a problem regardless of its details.
-        let is_faulted = |key, one: &Subscription| one.end >= TOMBSTONE || self.unread.contains(key);
+        let is_faulted = |key, one: &Subscription| one.reading.is_deleted() || self.unread.contains(key);
         self.last
             .iter()
             .map(|(key, one)| (key, &**one))
@@ -220,12 +210,16 @@ impl Subscriptions {
     }
 
     fn measure(&mut self, samples: &[Sample], at: DateTime<Utc>, pace: f64) {
-        let mut current: BTreeMap<Key, Box<Subscription>> = BTreeMap::new();
+        let mut readings: BTreeMap<Key, ConsumerReading> = BTreeMap::new();
         for sample in samples {
             if let Some(key) = NAMES.key(sample) {
-                current.entry(key).or_default().add(sample);
+                readings.entry(key).or_default().add(sample);
             }
         }
+        let new = |reading: ConsumerReading| {
+            Box::new(Subscription { reading: reading.subscription(), ..Subscription::default() })
+        };
+        let mut current: BTreeMap<_, _> = readings.into_iter().map(|(key, reading)| (key, new(reading))).collect();
         self.has_new_events = false;
         self.own_events = 0.0;
         let seconds = (at - std::mem::replace(&mut self.measured_at, at)).as_seconds_f64().abs() * pace;
@@ -233,11 +227,15 @@ impl Subscriptions {
             let Some(last) = self.last.get(key) else { continue };
             subscription.follow(last);
             self.own_events += subscription.most_events_since(last, seconds);
-            let was_at_end = last.end > 0.0 && last.end - last.position < READ_AHEAD;
-            self.has_new_events |= was_at_end && subscription.end > last.end && !key.0.starts_with('$');
+            let was_at_end = last.reading.end() > Some(0.0) && !last.reading.is_behind_by(READ_AHEAD);
+            self.has_new_events |=
+                was_at_end && subscription.reading.end() > last.reading.end() && !key.0.starts_with('$');
         }
         // The counters start again when the leader restarts its subscriptions.
-        if current.iter().any(|(key, one)| self.last.get(key).is_some_and(|last| one.delivered < last.delivered)) {
+        if current
+            .iter()
+            .any(|(key, one)| self.last.get(key).is_some_and(|last| one.reading.delivered < last.reading.delivered))
+        {
             self.start_loading(at);
         }
         self.last = current;
@@ -245,32 +243,16 @@ impl Subscriptions {
 }
 
 impl Subscription {
-    fn add(&mut self, sample: &Sample) {
-        let value = sample.value();
-        match sample.name.strip_prefix(NAMES.metrics).unwrap_or_default() {
-            "parked_messages" => self.parked = value,
-            "in_flight_messages" => self.in_flight = value,
-            "connections" => self.connections = Some(value),
-            "items_processed" => self.delivered = value,
-            "checkpointed_event_number" => {
-                self.checkpoint = Some(value);
-                self.position = value;
-            }
-            "checkpointed_event_commit_position" => self.position = value,
-            "last_known_event_number" | "last_known_event_commit_position" => self.end = value,
-            _ => {}
-        }
-    }
-
     fn follow(&mut self, last: &Self) {
+        let reading = &self.reading;
         self.is_waiting = self.waits_since(last);
-        let has_work = self.is_waiting
-            || self.in_flight > 0.0
-            || self.checkpoint.is_some_and(|checkpoint| self.end - checkpoint >= MIN_CHECKPOINT);
-        if has_work && self.position <= last.position {
+        // Deliveries without a checkpoint may be repetitions.
+        let is_behind = reading.stream_checkpoint.is_some() && reading.is_behind_by(MIN_CHECKPOINT);
+        let has_work = self.is_waiting || reading.has_work() || is_behind;
+        if has_work && reading.checkpoint() <= last.reading.checkpoint() {
             self.stuck_for = last.stuck_for.saturating_add(1);
             // The details do not show the messages that a consumer has returned since.
-            self.details = if self.connections == last.connections { last.details } else { Details::Unread };
+            self.details = if reading.connections == last.reading.connections { last.details } else { Details::Unread };
             if self.details != last.details {
                 self.stuck_for = self.stuck_for.max(FIRST_DETAILS);
             }
@@ -285,29 +267,31 @@ impl Subscription {
     fn is_undecided(&self) -> bool {
         match self.details {
             Details::Unread => self.needs_details(),
-            Details::Failed => self.connections > Some(0.0) && self.in_flight == 0.0,
+            Details::Failed => self.reading.connections > Some(0.0) && !self.reading.has_work(),
             Details::Read => false,
         }
     }
 
     /// Returns the most events that it has written: parked messages, and a checkpoint each second or each few messages.
     fn most_events_since(&self, last: &Self, seconds: f64) -> f64 {
-        let delivered = (self.delivered - last.delivered).abs();
-        let checkpoints = if self.position > last.position { seconds + delivered / MIN_CHECKPOINT } else { 0.0 };
-        checkpoints + if self.parked + last.parked > 0.0 { delivered + last.in_flight } else { 0.0 }
+        let (now, last) = (&self.reading, &last.reading);
+        let delivered = (now.delivered.unwrap_or_default() - last.delivered.unwrap_or_default()).abs();
+        let checkpoints = if now.checkpoint() > last.checkpoint() { seconds + delivered / MIN_CHECKPOINT } else { 0.0 };
+        let has_parked = now.parked > Some(0.0) || last.parked > Some(0.0);
+        checkpoints + if has_parked { delivered + last.in_flight.unwrap_or_default() } else { 0.0 }
     }
 
     fn waits_since(&self, last: &Self) -> bool {
-        let is_behind = self.end > self.checkpoint.unwrap_or(0.0);
-        let is_abandoned = self.connections == Some(0.0) && is_behind;
-        let has_backlog =
-            self.delivered == 0.0 && self.checkpoint.is_some_and(|checkpoint| self.end - checkpoint >= MIN_CHECKPOINT);
-        let has_work = last.is_waiting || self.end > last.end || self.in_flight > 0.0 || is_abandoned || has_backlog;
-        has_work && self.delivered <= last.delivered
+        let now = &self.reading;
+        // An issue from before the start of the agent can be open for a single event.
+        let may_have_issue = now.is_abandoned() && now.end() > now.stream_checkpoint.or(Some(0.0));
+        let has_input = last.is_waiting || now.end() > last.reading.end();
+        let has_work = has_input || now.has_work() || now.has_waiting_events() || may_have_issue;
+        has_work && now.delivered <= last.reading.delivered
     }
 
     fn has_problem(&self) -> bool {
-        self.parked > 0.0 || self.is_waiting
+        self.reading.parked > Some(0.0) || self.is_waiting
     }
 }
 

@@ -127,7 +127,11 @@ impl Detector for RuleDetector {
                 } else if self.rule.matches(record, &target) {
                     self.open.insert(self.key.clone(), None);
                     let details: IssueDetails = self.rule.details.clone().with_cause(cause(record));
-                    findings.push(Finding::new(self.key.clone(), Condition::Met(details), record.at));
+                    findings.push(Finding::new(
+                        self.key.clone().with_last_seen_at(record.at),
+                        Condition::Met(details),
+                        record.at,
+                    ));
                 }
             }
             Signal::Event(Event::Issue(issue)) => {

@@ -66,7 +66,7 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
         layout: Layout::new(&monitor, "Issue"),
         has_rule: monitor.handle.rule_names().contains(event.key.kind()),
         charts: draw(&monitor, event, &evidence).await,
-        logs: logs::Logs::of(&monitor, event, std::mem::take(&mut evidence.lines)).await,
+        logs: logs::Logs::of(&monitor, event, &evidence).await,
         evidence,
         mutes: issues::active_mutes(&monitor).await?,
         history: history::lines(found.story, found.attempts),

@@ -1,7 +1,7 @@
-//! The log lines around the start of an issue.
+//! The log lines of an issue.
 
 use tidegate_event::{IssueEvent, LogLevel, LogRecord, text};
-use tidegate_router::LogLines;
+use tidegate_router::{Evidence, LogLines};
 
 use crate::monitor::Monitor;
 
@@ -19,19 +19,21 @@ pub(super) struct Logs {
 }
 
 impl Logs {
-    /// Returns the `saved` lines, unless the bulk log has as many; `None` for an issue without a cluster and a node.
-    pub(super) async fn of(monitor: &Monitor, issue: &IssueEvent, saved: Vec<LogRecord>) -> Option<Self> {
+    /// Returns the saved lines, and those around the opening in the bulk log; `None` if the issue belongs to no log.
+    pub(super) async fn of(monitor: &Monitor, issue: &IssueEvent, evidence: &Evidence) -> Option<Self> {
         let resource = issue.key.resource().clone();
-        if resource.cluster.is_none() && resource.node.is_none() {
-            return None;
-        }
         let handle = monitor.handle.clone();
         let start = issue.opened_at;
-        let mut result = monitor.read(async move |_| handle.log_lines(&resource, start).await).await;
-        if saved.len() > result.as_ref().map_or(0, |found| found.lines.len()) {
-            let mut found = LogLines::default();
-            found.lines = saved;
-            result = Ok(found);
+        // The bulk log does not record the source of a line.
+        let mut result = if evidence.log_source.is_some() {
+            Ok(LogLines::default())
+        } else if resource.cluster.is_some() || resource.node.is_some() {
+            monitor.read(async move |_| handle.log_lines(&resource, start).await).await
+        } else {
+            return None;
+        };
+        if !evidence.lines.is_empty() {
+            result = Ok(with_saved(result.unwrap_or_default(), &evidence.lines));
         }
         let reason = match &result {
             Ok(found) if !found.lines.is_empty() => None,
@@ -47,6 +49,15 @@ impl Logs {
         let (before, after) = found.lines.into_iter().partition(|line| line.at < start);
         Some(Self { before, after, reason, is_cut: found.is_cut })
     }
+}
+
+/// Adds the saved lines that the bulk log lacks. Their texts are shortened, so only their starts are compared.
+fn with_saved(mut found: LogLines, saved: &[LogRecord]) -> LogLines {
+    let identity = |line: &LogRecord| (line.at, line.resource.node.clone(), text::cut(&line.message, 200));
+    let known: Vec<_> = found.lines.iter().map(identity).collect();
+    found.lines.extend(saved.iter().filter(|line| !known.contains(&identity(line))).cloned());
+    found.lines.sort_by_key(|line| line.at);
+    found
 }
 
 /// Returns the name of a level, and the class for its colour.

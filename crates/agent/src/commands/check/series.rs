@@ -55,6 +55,9 @@ impl Series {
         for sample in &samples {
             self.essentials.observe(sample, &mut essentials);
         }
+        if sample.cluster_state().is_some() {
+            essentials.extend(Essentials::open_issues(&sample.resource, |_| 0, sample.at));
+        }
         self.names.extend(samples.iter().chain(&essentials).map(|sample| sample.name.clone()));
         samples
             .iter()

@@ -71,7 +71,7 @@ fn grouped<'a>(issues: &[&'a IssueEvent]) -> Vec<Vec<&'a IssueEvent>> {
 
 fn write_issue(text: &mut String, issue: &IssueEvent, holds: &Holds) {
     let severity = issue.severity.as_str();
-    let since = issue.opened_at.format(TIME);
+    let since = issue.began_at().format(TIME);
     // Writing to a String cannot fail.
     let _ = writeln!(text, "  {severity:<8}  {}  {}, since {since}", short_episode(issue), kind_and_title(issue));
     let acknowledgement = issue.acknowledgement().map(super::acknowledgement);
@@ -97,11 +97,11 @@ fn extra_labels(issue: &IssueEvent) -> Option<String> {
 }
 
 fn write_group(text: &mut String, members: &[&IssueEvent], holds: &Holds) {
-    let Some(oldest) = members.iter().min_by_key(|issue| issue.opened_at) else { return };
+    let Some(oldest) = members.iter().min_by_key(|issue| issue.began_at()) else { return };
     let severity = oldest.severity.as_str();
     let size = format!("{} issues", members.len());
     let kind = escape(oldest.key.kind());
-    let since = oldest.opened_at.format(TIME);
+    let since = oldest.began_at().format(TIME);
     // Writing to a String cannot fail.
     let _ = write!(text, "  {severity:<8}  {size:>12}  {kind}{}, since {since}", nodes(members));
     let acknowledged = members.iter().filter(|issue| issue.acknowledgement().is_some()).count();

@@ -2,7 +2,7 @@
 //!
 //! A mute is saved once, not for each issue, because it can hold thousands.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -12,6 +12,7 @@ use tidegate_event::{Acknowledgement, EpisodeId, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::{StoryEntry, StoryKind};
+use crate::history::retention::{Limits, RetentionIndex, saved_at};
 use crate::saved::record::Record;
 use crate::{Mute, size};
 
@@ -34,13 +35,6 @@ pub(crate) struct EndedMute {
     pub(crate) author: String,
 }
 
-/// The time in both kinds of records.
-#[derive(Deserialize)]
-struct Kept {
-    #[serde(with = "time")]
-    at: DateTime<Utc>,
-}
-
 impl Record for EndedMute {
     const SPACE: Space = Space::Snapshot;
 }
@@ -52,8 +46,8 @@ impl Record for StoryEntry {
 /// Writes the records for [`Records::stories`](crate::Records::stories), and limits them by age and size.
 #[derive(Debug)]
 pub struct StoryLog {
-    responses: Shelf,
-    mutes: Shelf,
+    responses: NumberedRecords,
+    mutes: NumberedRecords,
 }
 
 impl StoryLog {
@@ -62,7 +56,10 @@ impl StoryLog {
     /// # Errors
     /// When the store fails.
     pub async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
-        Ok(Self { responses: Shelf::load(state, RESPONSES).await?, mutes: Shelf::load(state, MUTES).await? })
+        Ok(Self {
+            responses: NumberedRecords::load(state, RESPONSES, MAX_RESPONSE_BYTES).await?,
+            mutes: NumberedRecords::load(state, MUTES, MAX_MUTE_BYTES).await?,
+        })
     }
 
     /// Returns whether an episode was acknowledged at any time.
@@ -74,6 +71,7 @@ impl StoryLog {
     pub fn forget_last(&mut self, episode: EpisodeId) -> Option<Change> {
         let key = self.last_key(episode)?;
         self.responses.keys.remove(&key);
+        self.responses.retention.forget(&key);
         Some(Change::delete(Space::Snapshot, &*key))
     }
 
@@ -105,35 +103,32 @@ impl StoryLog {
 
     /// Returns the deletions of the oldest records above the limits.
     pub fn expire(&mut self, now: DateTime<Utc>) -> Vec<Change> {
-        let mut changes = self.responses.expire(MAX_RESPONSE_BYTES, now);
-        changes.extend(self.mutes.expire(MAX_MUTE_BYTES, now));
+        let mut changes = self.responses.expire(now);
+        changes.extend(self.mutes.expire(now));
         changes
     }
 }
 
 /// The keys of one kind of record.
-#[derive(Debug, Default)]
-struct Shelf {
+#[derive(Debug)]
+struct NumberedRecords {
     keys: BTreeSet<Arc<str>>,
-    /// The time, key and size of each record, oldest first.
-    order: VecDeque<(DateTime<Utc>, Arc<str>, usize)>,
-    bytes: usize,
+    retention: RetentionIndex,
     /// The number in the last key.
     number: u64,
 }
 
-impl Shelf {
-    async fn load(state: &dyn StateStore, prefix: &str) -> Result<Self, StoreError> {
-        let mut shelf = Self::default();
+impl NumberedRecords {
+    async fn load(state: &dyn StateStore, prefix: &str, bytes: usize) -> Result<Self, StoreError> {
+        let retention = RetentionIndex::new(Limits { age: MAX_AGE, groups: usize::MAX, bytes });
+        let mut records = Self { keys: BTreeSet::new(), retention, number: 0 };
         for (key, value) in state.load(Space::Snapshot, prefix).await? {
             let number = key.rsplit('/').next().and_then(|number| number.parse().ok());
-            shelf.number = shelf.number.max(number.unwrap_or_default());
-            // An unreadable record counts as the oldest.
-            let at = serde_json::from_slice::<Kept>(&value).map_or(DateTime::<Utc>::MIN_UTC, |kept| kept.at);
-            shelf.note(&Change::put(Space::Snapshot, key, value), at);
+            records.number = records.number.max(number.unwrap_or_default());
+            let at = saved_at(&value);
+            records.note(&Change::put(Space::Snapshot, key, value), at);
         }
-        shelf.order.make_contiguous().sort_unstable();
-        Ok(shelf)
+        Ok(records)
     }
 
     fn add(&mut self, prefix: &str, record: &(impl Record + Serialize), at: DateTime<Utc>) -> Change {
@@ -144,20 +139,15 @@ impl Shelf {
     }
 
     fn note(&mut self, change: &Change, at: DateTime<Utc>) {
-        let key = Arc::<str>::from(&*change.key);
-        self.keys.insert(Arc::clone(&key));
-        self.order.push_back((at, key, size(change)));
-        self.bytes += size(change);
+        self.keys.insert(Arc::from(&*change.key));
+        self.retention.note(&change.key, 0, size(change), at);
     }
 
-    fn expire(&mut self, max_bytes: usize, now: DateTime<Utc>) -> Vec<Change> {
+    fn expire(&mut self, now: DateTime<Utc>) -> Vec<Change> {
         let mut deletions = Vec::new();
-        while let Some((_, key, bytes)) =
-            self.order.pop_front_if(|(at, ..)| self.bytes > max_bytes || now - *at > MAX_AGE)
-        {
-            self.bytes -= bytes;
-            self.keys.remove(&key);
-            deletions.push(Change::delete(Space::Snapshot, &*key));
+        for (key, _) in self.retention.expire(now) {
+            self.keys.remove(&*key);
+            deletions.push(Change::delete(Space::Snapshot, key));
         }
         deletions
     }

@@ -81,6 +81,9 @@ pub(crate) struct Delivered {
 pub(crate) struct Continued {
     pub(super) episode: EpisodeId,
     pub(super) opened_at: DateTime<Utc>,
+    /// The start of its problem, if that was earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) began_at: Option<DateTime<Utc>>,
     /// The sequence with which the events continue.
     pub(super) sequence: u32,
     /// Its issue, if another stream of a stopped service continues it.
@@ -129,7 +132,10 @@ impl Delivered {
 
     /// Lets the episode of `next` continue the alert after the event `last`.
     pub(super) fn continue_with(&mut self, last: &IssueEvent, next: &IssueEvent) {
-        let first = || Box::new(Continued { episode: last.episode, opened_at: last.opened_at, sequence: 0, key: None });
+        let began_at = saved(&last.key).times.began_at;
+        let first = || {
+            Box::new(Continued { episode: last.episode, opened_at: last.opened_at, began_at, sequence: 0, key: None })
+        };
         let continued = self.continues.get_or_insert_with(first);
         continued.sequence = continued.sequence.saturating_add(last.sequence);
         continued.key = continued.key.take().or_else(|| Some(last.key.clone())).filter(|first| *first != next.key);

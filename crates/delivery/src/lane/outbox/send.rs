@@ -188,6 +188,9 @@ fn with_alert_identity(entry: &Entry, delivery: &Delivery) -> Delivery {
     if let Some(first) = &delivered.continues {
         issue.episode = first.episode;
         issue.opened_at = first.opened_at;
+        if let Some(began_at) = first.began_at {
+            issue.key = issue.key.with_began_at(began_at);
+        }
         issue.sequence = issue.sequence.saturating_add(first.sequence);
     }
     Delivery { event: Arc::new(issue.into()), ..delivery.clone() }

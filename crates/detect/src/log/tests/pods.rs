@@ -21,8 +21,8 @@ fn issue_names_the_pod_unless_the_source_names_the_database_node() {
     }
     let finding = findings(&[crash("worker-2", "db-1")]).remove(0);
     let mut ledger = Ledger::new(tidegate_base::Random::seeded(1));
-    let platform = Sample::new(tidegate_event::internal::PLATFORM, cluster(), 1.0, "1", at(0)).expect("finite");
-    ledger.observe(&platform.with_labels([("runs_on", "kubernetes")].into_iter().collect()));
+    let deployment = crate::internal::Deployment { runs_on: "kubernetes", uses_token: false };
+    ledger.observe(&Sample::carrying("platform", cluster(), deployment, at(0)));
     let event = ledger.apply(finding).expect("opened");
     assert_eq!(event.label_view().value("instance").map(|name| &**name), Some("worker-2"), "routes keep their meaning");
     assert!(event.remedy.contains("kubectl describe pod db-1 -n shop"), "{}", event.remedy);

@@ -55,8 +55,14 @@ pub(super) fn check(
     } else {
         Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
     };
+    let key = match health {
+        Health::Working => issue_key(name),
+        Health::Failing { since, .. } | Health::Paused { since, .. } | Health::Stopped { since, .. } => {
+            issue_key(name).with_began_at(since + clock_offset)
+        }
+    };
     state.reported = Some((health, severity));
-    Some((issue_key(name), condition))
+    Some((key, condition))
 }
 
 /// Returns the key of the issue of an unavailable integration.

@@ -71,9 +71,8 @@ impl Issues {
                 issues.retain(|issue| issue.acknowledgement().is_none_or(|old| replaces(new, old)));
                 Some(self.with_default_end(new.clone(), now))
             }
-            AcknowledgementChange::TakeBack(author) => {
+            AcknowledgementChange::TakeBack(_) => {
                 issues.retain(|issue| issue.acknowledgement().is_some());
-                effects.changes.extend(issues.iter().map(|issue| self.stories.take_back(issue.episode, author, now)));
                 None
             }
         };
@@ -92,12 +91,7 @@ impl Issues {
                 continue;
             };
             let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
-            let event = self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now);
-            effects.changes.extend(event.as_ref().and_then(|event| self.stories.undo(event)));
-            if let Some(event) = event.as_ref().filter(|event| !self.stories.log.was_acknowledged(event.episode)) {
-                self.recaps.forget_acknowledgement(event.episode);
-            }
-            effects.events.extend(event);
+            effects.events.extend(self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now));
         }
         effects
     }

@@ -1,4 +1,3 @@
-use tidegate_event::internal::ADVICE;
 use tidegate_event::{Member, MemberRole, NodeView, Signal, View};
 
 use super::*;
@@ -196,7 +195,8 @@ fn share_of_cache_hits_needs_enough_lookups() {
 fn new_router_drops_the_advice_and_the_gossip_that_no_source_renews() {
     let readings = Readings::default();
     add_round(&readings, "a", 0, 0);
-    add(&readings, "a", ADVICE, &[("text", "One.\nTwo.")], 2.0, 0);
+    let advice = Advice(vec!["One.".to_owned(), "Two.".to_owned()]);
+    readings.add(&Sample::carrying(Advice::METRIC, Resource::new().with_cluster("orders"), advice, at(0)));
     assert_eq!(figures(&readings, 0).advice, ["One.", "Two."]);
     readings.inherit(at(10));
     assert_eq!((figures(&readings, 10).advice.len(), readings.nodes(at(10)).len()), (0, 2));

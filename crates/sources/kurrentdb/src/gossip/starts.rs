@@ -1,7 +1,15 @@
 //! Counts the recent starts of each node. Times are milliseconds since 1970.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::Restarts;
 use tidegate_event::{ClusterChange, ClusterState, Name};
+
+/// How long a node must stay up beyond twice the time between its starts. Kubernetes doubles its backoff.
+const MARGIN: Duration = Duration::from_mins(1);
+/// The uptime that always ends a crash loop. It is below the usual 15 minutes until an escalation.
+const ENOUGH_UPTIME: Duration = Duration::from_mins(12);
 
 /// The nodes with recent starts.
 #[derive(Debug, Default, Hash, Serialize, Deserialize)]
@@ -14,6 +22,29 @@ struct Series {
     /// The current name of the node.
     node: Name,
     times: Vec<i64>,
+    /// The longest time between two of them, at the last start. It stays when they expire.
+    #[serde(default)]
+    interval: Option<i64>,
+}
+
+impl Series {
+    fn longest_interval(&self) -> i64 {
+        self.times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0)
+    }
+
+    /// `pace`: the speed of the node's time.
+    fn restarts(&mut self, is_alive: bool, now: i64, pace: f64) -> Option<Restarts> {
+        let paced =
+            |milliseconds: i64| Duration::try_from_secs_f64(milliseconds as f64 / 1_000.0 * pace).unwrap_or_default();
+        let interval = *self.interval.get_or_insert(self.longest_interval());
+        let required = (paced(interval).min(ENOUGH_UPTIME) * 2 + MARGIN).min(ENOUGH_UPTIME);
+        let since_last = paced(now - self.times.last()?);
+        Some(Restarts {
+            since_first: paced(now - self.times.first()?),
+            since_last,
+            have_ended: is_alive && since_last >= required,
+        })
+    }
 }
 
 /// The value of the metric `kurrentdb.recent_starts` for a node.
@@ -23,13 +54,18 @@ pub(crate) struct StartCount {
     /// The member that has replaced the node.
     pub(crate) successor: Option<Name>,
     pub(crate) starts: usize,
+    /// `None` without starts.
+    pub(crate) times: Option<Restarts>,
 }
 
 impl Starts {
     pub(super) fn add(&mut self, node: &Name, at: i64) {
         match self.0.iter_mut().find(|series| series.node == *node) {
-            Some(series) => series.times.push(at),
-            None => self.0.push(Series { name: node.clone(), node: node.clone(), times: vec![at] }),
+            Some(series) => {
+                series.times.push(at);
+                series.interval = None;
+            }
+            None => self.0.push(Series { name: node.clone(), node: node.clone(), times: vec![at], interval: None }),
         }
     }
 
@@ -40,7 +76,7 @@ impl Starts {
 
     /// Adds the starts of a round, and sets their numbers in `state`. The result has a node once more when its last start
     /// is older than `window`.
-    pub(super) fn count(&mut self, state: &mut ClusterState, now: i64, window: i64) -> Vec<StartCount> {
+    pub(super) fn count(&mut self, state: &mut ClusterState, now: i64, window: i64, pace: f64) -> Vec<StartCount> {
         self.follow_names(state);
         for change in &state.changes {
             if let ClusterChange::Restarted(node) | ClusterChange::Replaced { node, .. } = change {
@@ -55,11 +91,12 @@ impl Starts {
             let node = state.nodes.iter_mut().find(|node| node.name == series.node || node.member == series.node);
             let has_left = state.changes.contains(&ClusterChange::Left(series.node.clone()));
             series.times.retain(|at| !has_left && (now - at).abs() < window);
+            let times = series.restarts(node.as_ref().is_some_and(|node| node.is_alive()), now, pace);
             if let Some(node) = node.filter(|_| !series.times.is_empty()) {
                 node.recent_starts = u32::try_from(series.times.len()).unwrap_or(u32::MAX);
             }
             let successor = (series.node != series.name).then(|| series.node.clone());
-            counts.push(StartCount { name: series.name.clone(), successor, starts: series.times.len() });
+            counts.push(StartCount { name: series.name.clone(), successor, starts: series.times.len(), times });
         }
         self.0.retain(|series| !series.times.is_empty());
         counts
@@ -84,7 +121,7 @@ impl Starts {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::NodeState;
+    use tidegate_event::{NodeState, Presence};
 
     use super::*;
 
@@ -96,11 +133,33 @@ mod tests {
             node.addresses.push("10.0.0.1:2113".into());
             let mut state = ClusterState::default();
             (state.nodes, state.changes) = (vec![node], vec![ClusterChange::Restarted(name.into())]);
-            let counts = starts.count(&mut state, 0, 1_000).into_iter();
+            let counts = starts.count(&mut state, 0, 1_000, 1.0).into_iter();
             counts.map(|count| format!("{} {}", count.name, count.starts)).collect::<Vec<_>>()
         };
         assert_eq!(restart("10.0.0.1:2113"), ["10.0.0.1:2113 1"]);
         assert_eq!(restart("a"), ["10.0.0.1:2113 0", "a 2"]);
         assert_eq!(restart("a"), ["a 3"]);
+    }
+
+    /// Returns the first second after the third start at which the crash loop has ended.
+    fn end(starts_at: &[i64], presence: Presence) -> Option<i64> {
+        let mut starts = Starts::default();
+        (0..3_000).find(|second| {
+            let mut state = ClusterState::default();
+            state.nodes.push(NodeState::new("a".into()));
+            state.nodes[0].presence = presence;
+            state.changes.extend(starts_at.contains(second).then(|| ClusterChange::Restarted("a".into())));
+            let times = starts.count(&mut state, second * 1_000, 900_000, 1.0).pop().and_then(|count| count.times);
+            *second >= starts_at[2] && times.is_some_and(|times| times.have_ended)
+        })
+    }
+
+    #[test]
+    fn crash_loop_ends_when_the_node_stays_up_longer_than_between_its_starts() {
+        assert_eq!(end(&[0, 70, 140], Presence::Up), Some(340));
+        assert_eq!(end(&[0, 70, 140], Presence::Dead), None);
+        assert_eq!(end(&[0, 780, 800], Presence::Up), Some(800 + 720));
+        let backoff = [0, 10, 30, 70, 150, 310, 610, 910, 1_210, 1_510];
+        assert_eq!(end(&backoff, Presence::Up), Some(1_510 + 660));
     }
 }

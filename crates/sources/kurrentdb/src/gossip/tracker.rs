@@ -174,7 +174,11 @@ impl ClusterTracker {
         let progress = self.add_positions(&entries, seen, &mut state);
         let window = to_ms(self.start_window());
         let now = seen.steady.timestamp_millis();
-        let starts = if has_responses { self.starts.count(&mut state, now, window) } else { Vec::new() };
+        let starts = if has_responses {
+            self.starts.count(&mut state, now, window, self.settings.intervals.pace)
+        } else {
+            Vec::new()
+        };
 
         let check = check_round(&views, &state);
         self.size.learn(&state, &self.members, !check.is_bad(), self.seconds(seen));

@@ -23,7 +23,7 @@ pub(super) struct Row {
     pub(super) count: usize,
     pub(super) severity: Severity,
     pub(super) is_recovered: bool,
-    /// When the first member opened, or the last one closed.
+    /// When the first member began, or the last one closed.
     pub(super) at: DateTime<Utc>,
     pub(super) title: String,
     /// The labels that all members share.
@@ -47,7 +47,7 @@ impl Row {
     ) -> Result<Self, RouterError> {
         let mut labels = shared_labels(issues);
         labels.truncate(LABELS);
-        let opened_at = issues.iter().map(|issue| issue.opened_at).min();
+        let began_at = issues.iter().map(|issue| issue.began_at()).min();
         // No integration has an empty name, so only holds for all integrations apply.
         let hold = holds.reason(first, "").filter(|_| fold.is_none() && !first.is_closed());
         Ok(Self {
@@ -56,7 +56,7 @@ impl Row {
             count: issues.len(),
             is_recovered: issues.iter().all(|issue| issue.is_recovered()),
             severity: issues.iter().map(|issue| issue.severity).max().unwrap_or(first.severity),
-            at: opened_at.filter(|_| !first.is_closed()).unwrap_or(first.at),
+            at: began_at.filter(|_| !first.is_closed()).unwrap_or(first.at),
             title: title(first, issues),
             labels,
             acknowledged: issues.iter().filter(|issue| issue.acknowledgement().is_some()).count(),

@@ -32,6 +32,7 @@ pub(super) async fn answer(tools: &Tools, query: &str) -> Result<String, String>
     }
     let (_, last) = latest.pop_first().ok_or_else(|| super::no_match(query))?;
     let deliveries = Deliveries::read(tools, &[&last]).await?;
+    let last = deliveries.open_issues().find(|open| open.episode == last.episode).cloned().unwrap_or(last);
     let history = records.history_of([last.episode]).await.map_err(|error| chain(&error))?;
     let attempts = history.attempts.iter().map(|(name, attempts)| (&**name, attempts.iter().collect())).collect();
     let reach = deliveries.recipients(tools).of(&last, deliveries.recaps.get(&last.episode), &attempts);

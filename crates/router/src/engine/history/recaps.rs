@@ -2,19 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, Utc};
-use foldhash::{HashMap, HashSet};
+use chrono::{DateTime, TimeDelta, Utc};
+use foldhash::HashMap;
 use tidegate_delivery::{OpenDeliveries, Recap, ReviewLog, SavedEvents, Stage, Standing, is_group, save_issue_with};
+use tidegate_detect::Ledger;
 use tidegate_detect::internal::UNSTABLE;
 use tidegate_event::internal::WorstState;
-use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Origin};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Origin};
 use tidegate_store::{Change, StateStore, StoreError};
+
+/// How long a new worst state waits for its save, and how many are saved in one tick.
+const SAVE_AFTER: TimeDelta = TimeDelta::seconds(30);
+const SAVES_PER_TICK: usize = 10;
 
 pub(super) struct Recaps {
     /// Most alerts of other programs have none.
     open: HashMap<EpisodeId, Recap>,
-    /// The episodes whose worst state has changed since their last save.
-    unsaved: HashSet<EpisodeId>,
+    /// The episodes whose worst state has changed since their last save, with the time of the first change.
+    unsaved: BTreeMap<EpisodeId, (IssueKey, DateTime<Utc>)>,
     review: ReviewLog,
 }
 
@@ -22,7 +27,7 @@ impl Recaps {
     pub(super) async fn load(state: &dyn StateStore, saved: &mut SavedEvents) -> Result<Self, StoreError> {
         let mut recaps = Self {
             open: saved.recaps.drain().collect(),
-            unsaved: HashSet::default(),
+            unsaved: BTreeMap::new(),
             review: ReviewLog::load(state).await?,
         };
         for event in saved.events.values() {
@@ -59,7 +64,12 @@ impl Recaps {
     pub(super) fn problem(&self, episode: EpisodeId) -> Option<WorstState> {
         let worst = self.open.get(&episode)?.worst.as_ref()?;
         let cause = worst.cause.strip_suffix(UNSTABLE).unwrap_or(&worst.cause);
-        Some(WorstState { severity: worst.severity, summary: worst.summary.clone(), cause: cause.to_owned() })
+        Some(WorstState {
+            severity: worst.severity,
+            summary: worst.summary.clone(),
+            cause: cause.to_owned(),
+            value: worst.value().cloned(),
+        })
     }
 
     /// Records that an integration has received an open issue. Returns the change, if that is new.
@@ -95,12 +105,17 @@ impl Recaps {
     pub(super) fn observe_delayed(&mut self, update: &IssueEvent) {
         self.observe(update);
         let worst = self.open.get(&update.episode).and_then(|recap| recap.worst.as_ref());
-        self.unsaved.extend(worst.filter(|worst| worst.at == update.at).map(|_| update.episode));
+        if worst.is_some_and(|worst| worst.at == update.at) {
+            self.unsaved.entry(update.episode).or_insert((update.key.clone(), update.at));
+        }
     }
 
-    /// Returns the change that saves the last event again, if such an update was the worst one.
-    pub(super) fn save_delayed(&mut self, last: &IssueEvent) -> Option<Change> {
-        self.unsaved.remove(&last.episode).then(|| save_issue_with(last, self.open.get(&last.episode)))
+    /// Returns the changes that save the last events again, where such an update was the worst one.
+    pub(super) fn save_delayed(&mut self, is_last: bool, ledger: &Ledger, now: DateTime<Utc>) -> Vec<Change> {
+        let due = self.unsaved.extract_if(.., |_, (_, since)| is_last || (now - *since).abs() >= SAVE_AFTER);
+        let due =
+            due.take(if is_last { usize::MAX } else { SAVES_PER_TICK }).filter_map(|(_, (key, _))| ledger.find(&key));
+        due.map(|last| save_issue_with(last, self.open.get(&last.episode))).collect()
     }
 
     fn observe(&mut self, issue: &IssueEvent) {

@@ -1,14 +1,12 @@
 //! The evidence of one episode while it grows.
 
-use std::sync::Arc;
-
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Course, Evidence, NodeRecord, Update};
 use tidegate_detect::kinds::charts::{self, WRITES};
-use tidegate_event::internal::{Kind, Resolution, Trace};
-use tidegate_event::{ClusterState, Event, IssueEvent, Name, Resource, text};
+use tidegate_event::internal::{Kind, Resolution, Trace, has_same_wording};
+use tidegate_event::{ClusterState, IssueEvent, Name, Resource, text};
 
-use super::recent_lines::shortened;
+use super::lines::Collector;
 use crate::Readings;
 
 /// The time before the issue that its charts show.
@@ -26,8 +24,7 @@ const AFTER: TimeDelta = TimeDelta::minutes(1);
 pub(super) struct Recording {
     pub(super) issue: IssueEvent,
     pub(super) evidence: Evidence,
-    /// The log lines that are not yet copied into the evidence.
-    pub(super) lines: Vec<Arc<Event>>,
+    lines: Collector,
     pub(super) saved_at: Option<DateTime<Utc>>,
     subject: Option<(Resource, Name)>,
     /// The values in the findings. They are the chart of a metric that nothing else records.
@@ -39,11 +36,19 @@ impl Recording {
         let saved_metric = evidence.value.as_ref().map(|course| course.metric.clone());
         let subject =
             charts::subject(issue).map(|(resource, metric)| (resource, saved_metric.unwrap_or(metric.into())));
-        Self { issue: issue.clone(), evidence, lines: Vec::new(), saved_at: None, subject, found: Trace::default() }
+        Self {
+            issue: issue.clone(),
+            evidence,
+            lines: Collector::new(&issue.key),
+            saved_at: None,
+            subject,
+            found: Trace::default(),
+        }
     }
 
     /// Records an event, or an update that the ledger has delayed.
     pub(super) fn observe(&mut self, event: &IssueEvent) {
+        self.lines.add_nodes(&event.key);
         self.add_summary(event);
         let Some((_, metric)) = &self.subject else { return };
         match event.evidence.iter().find(|reading| reading.name == *metric && !event.stale) {
@@ -68,11 +73,7 @@ impl Recording {
             return;
         }
         let summary = text::line(&event.summary, SUMMARY);
-        // Words of one to three letters include the units, which change with the value.
-        let words = |text: &str| {
-            text.split(|letter: char| !letter.is_alphabetic()).filter(|word| word.len() > 3).collect::<String>()
-        };
-        if words(&summary) != words(updates.last().map_or(opening, |last| &last.summary)) {
+        if !has_same_wording(&summary, updates.last().map_or(opening, |last| &last.summary)) {
             updates.push(Update { at: event.at, summary, remedy: text::line(&event.remedy, SUMMARY) });
         }
     }
@@ -83,6 +84,7 @@ impl Recording {
     }
 
     pub(super) fn add_round(&mut self, state: &ClusterState, at: DateTime<Utc>) {
+        self.lines.add_addresses(state);
         let Evidence { nodes, changes, .. } = &mut self.evidence;
         let current = state.nodes.iter().map(|node| NodeRecord::new(node, state, at));
         if nodes.is_empty() {
@@ -123,11 +125,12 @@ impl Recording {
             });
             extend(&mut self.evidence.value, recent, start);
         }
-        for event in self.lines.drain(..) {
-            if let Event::Log(line) = &*event {
-                self.evidence.lines.push(shortened(line));
-            }
-        }
+        self.collect_lines(readings);
+        self.lines.merge_into(&mut self.evidence.lines, &self.issue);
+    }
+
+    pub(super) fn collect_lines(&mut self, readings: &Readings) {
+        self.lines.collect(&readings.recent_lines(), &self.issue, self.evidence.log_source.as_ref());
     }
 }
 

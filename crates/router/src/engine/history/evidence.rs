@@ -1,22 +1,18 @@
 //! Records the evidence of built-in issues and rules. It is encoded and saved at a later tick, so that it delays no alert.
 
-mod recent_lines;
+mod lines;
 mod recording;
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_delivery::{Evidence, Record as _, SavedEvents, size};
 use tidegate_detect::ClusterRound;
-use tidegate_detect::internal::writer;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, text};
+use tidegate_event::internal::{Kind, Trace};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Origin, text};
 use tidegate_store::{Change, StateStore, StoreError};
 
-use self::recent_lines::{RecentLines, is_relevant};
 use self::recording::Recording;
-use super::Issues;
 use crate::Readings;
 
 /// The bytes of all saved evidence. The oldest closed issues make room.
@@ -24,19 +20,12 @@ const MAX_BYTES: usize = 16 << 20;
 /// The most open issues with evidence.
 const MAX_RECORDINGS: usize = 1_000;
 const SAVES_PER_TICK: usize = 10;
-/// The log lines that are added after the start of an issue, and the time in which they must arrive.
-const LINES_AFTER: (usize, TimeDelta) = (20, TimeDelta::minutes(2));
-/// The number of issues that receive such lines at the same time. Each one costs a comparison for every line.
-const LISTENERS: usize = 32;
 
 #[derive(Default)]
 pub(super) struct Recorder {
     recordings: BTreeMap<EpisodeId, Recording>,
     /// The size of each saved record, oldest first.
     saved: BTreeMap<EpisodeId, usize>,
-    lines: RecentLines,
-    /// The issues that receive further lines, with their remaining number.
-    listeners: Vec<(EpisodeId, IssueKey, usize)>,
     deletions: Vec<Change>,
 }
 
@@ -47,12 +36,14 @@ impl Recorder {
         let mut recorder = Self::default();
         for event in saved.events.values() {
             let Event::Issue(issue) = &**event else { continue };
-            if !has_evidence(&issue.key) {
+            if issue.key.origin() != Origin::Own {
                 continue;
             }
             let record = records.remove_entry(&Evidence::key(issue.episode));
             recorder.saved.extend(record.as_ref().map(|(_, bytes)| (issue.episode, bytes.len())));
-            if !issue.is_closed() && (record.is_some() || recorder.recordings.len() < MAX_RECORDINGS) {
+            if !issue.is_closed()
+                && (record.is_some() || (has_owner(&issue.key) && recorder.recordings.len() < MAX_RECORDINGS))
+            {
                 let evidence = record.and_then(|(key, bytes)| Evidence::read(&key, &bytes).ok());
                 recorder.recordings.insert(issue.episode, Recording::new(issue, evidence.unwrap_or_default()));
             }
@@ -61,22 +52,24 @@ impl Recorder {
         Ok(recorder)
     }
 
-    pub(super) fn observe(&mut self, event: &IssueEvent, readings: &Readings) {
-        if !has_evidence(&event.key) {
+    /// Records an event. `log_source`: the source of the line that has caused it.
+    pub(super) fn observe(&mut self, event: &IssueEvent, log_source: Option<&Name>, readings: &Readings) {
+        if event.key.origin() != Origin::Own {
             return;
         }
-        if event.sequence <= 1 && self.make_room(event) {
-            let mut recording = Recording::new(
-                event,
-                Evidence { opening: text::line(&event.summary, recording::SUMMARY), ..Evidence::default() },
-            );
-            recording.lines = self.lines.before(event);
+        if event.sequence <= 1 && (has_owner(&event.key) || log_source.is_some()) && self.make_room(event) {
+            let evidence = Evidence {
+                opening: text::line(&event.summary, recording::SUMMARY),
+                // The other logs may belong to other applications and teams.
+                log_source: log_source.filter(|_| Kind::of(&event.key).is_none() || !has_owner(&event.key)).cloned(),
+                ..Evidence::default()
+            };
+            let mut recording = Recording::new(event, evidence);
             if let Some((at, state)) = readings.last_round(event.key.resource()) {
                 recording.add_round(&state, at);
             }
+            recording.collect_lines(readings);
             self.recordings.insert(event.episode, recording);
-            self.listeners
-                .extend((self.listeners.len() < LISTENERS).then(|| (event.episode, event.key.clone(), LINES_AFTER.0)));
         }
         self.add_values(event);
         if let Some(recording) = self.recordings.get_mut(&event.episode).filter(|_| event.is_closed()) {
@@ -130,67 +123,41 @@ impl Recorder {
         self.saved.insert(episode, size(&change));
         Some(change)
     }
-}
 
-impl Issues {
-    /// Keeps a log line for the evidence. That of a pod belongs to its polled node.
-    pub(in crate::engine) fn add_line(&mut self, event: &Arc<Event>) {
-        let Event::Log(line) = &**event else { return };
-        let Recorder { lines, listeners, recordings, .. } = &mut self.evidence;
-        let mut writer = writer(line);
-        if let Cow::Owned(pod) = &mut writer
-            && let Some(node) = self.ledger.polled_node(pod)
-        {
-            self.coverage.locate(node, &line.resource);
-            pod.node = Some(node.clone());
-        }
-        lines.add(event, line, &writer);
-        for (episode, _, left) in
-            listeners.iter_mut().filter(|(_, key, left)| *left > 0 && is_relevant(key, &line.resource, &writer))
-        {
-            *left -= 1;
-            recordings.entry(*episode).and_modify(|recording| recording.lines.push(Arc::clone(event)));
-        }
-    }
-
-    /// Returns the changes that save the evidence that is due, or all of it at the stop.
-    pub(in crate::engine) fn save_evidence(&mut self, is_last: bool, now: DateTime<Utc>) -> Vec<Change> {
-        let Recorder { listeners, recordings, .. } = &mut self.evidence;
-        let is_young =
-            |episode: &EpisodeId| recordings.get(episode).is_some_and(|one| now - one.issue.at <= LINES_AFTER.1);
-        listeners.retain(|(episode, _, left)| *left > 0 && is_young(episode));
-        let due = recordings.iter().filter(|(_, recording)| is_last || recording.is_due(now));
+    /// Returns the changes that save the evidence that is due, or all of it at the stop. `trace` returns the values of a rule.
+    pub(super) fn save_due(
+        &mut self,
+        is_last: bool,
+        readings: &Readings,
+        mut trace: impl FnMut(&IssueEvent) -> Option<Trace>,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let due = self.recordings.iter().filter(|(_, recording)| is_last || recording.is_due(now));
         let mut due: Vec<_> = due.map(|(episode, recording)| (recording.saved_at, *episode)).collect();
         due.sort_unstable();
         due.truncate(if is_last { usize::MAX } else { SAVES_PER_TICK });
         let mut changes = Vec::new();
         for (_, episode) in due {
-            let Some(mut recording) = self.evidence.recordings.remove(&episode) else { continue };
-            let mut trace = None;
-            self.call_detectors(None, |detector, _| {
-                if *detector.kind() == **recording.issue.key.kind() {
-                    trace = detector.trace(&recording.issue);
-                }
-            });
-            recording.update(&self.readings, trace);
+            let Some(mut recording) = self.recordings.remove(&episode) else { continue };
+            recording.update(readings, trace(&recording.issue));
             recording.saved_at = Some(now);
-            changes.extend(self.ledger.find(&recording.issue.key).and_then(|issue| self.recaps.save_delayed(issue)));
-            changes.extend(self.evidence.save(episode, &recording.evidence));
+            changes.extend(self.save(episode, &recording.evidence));
             if !recording.has_ended(now) {
-                self.evidence.recordings.insert(episode, recording);
+                self.recordings.insert(episode, recording);
             }
         }
-        changes.append(&mut self.evidence.deletions);
+        changes.append(&mut self.deletions);
         changes
     }
 }
 
-fn has_evidence(issue: &IssueKey) -> bool {
-    issue.origin() == Origin::Own && (issue.resource().cluster.is_some() || issue.resource().node.is_some())
+fn has_owner(issue: &IssueKey) -> bool {
+    issue.resource().cluster.is_some() || issue.resource().node.is_some()
 }
 
 #[cfg(test)]
 mod tests {
+    use chrono::TimeDelta;
     use tidegate_event::{LogRecord, Resource, Severity};
 
     use super::*;
@@ -207,7 +174,7 @@ mod tests {
             at,
         );
         let mut recorder = Recorder::default();
-        recorder.observe(&open, &Readings::default());
+        recorder.observe(&open, None, &Readings::default());
         let large = Evidence {
             lines: vec![LogRecord::new(Resource::new(), "x".repeat(MAX_BYTES / 4), at)],
             ..Evidence::default()
