@@ -142,7 +142,8 @@ impl Fields {
     fn route(&self, issue: &IssueEvent) -> Option<&FieldTemplates> {
         // A group may lack the labels that its route matches, but each of its alerts has them.
         let member = issue.key.group().and_then(|group| group.alerts.first());
-        let labels = member.map_or_else(|| issue.label_view(), |member| member.labels.clone());
+        let labels = member
+            .map_or_else(|| issue.key.routing_labels(Some(issue.severity)), |member| member.routing_labels().clone());
         let severity = member.map_or(issue.severity, |member| member.severity);
         self.routes.iter().find(|(route, _)| route.matches(&labels, severity)).map(|(_, templates)| templates)
     }

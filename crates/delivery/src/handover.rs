@@ -6,7 +6,8 @@
 mod owner;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Name, Origin, Severity};
+use tidegate_event::internal::is_own_or_raised;
+use tidegate_event::{IssueEvent, Name, Severity};
 use tidegate_sink::Keeps;
 
 pub(crate) use self::owner::{Handover, Inheritance, Scope};
@@ -107,7 +108,7 @@ impl Integration {
     /// Otherwise it gets only an acknowledgement and the resolution. `shown`: the severity at the destination.
     pub(crate) fn updates_deselected(&self, issue: &IssueEvent, shown: Option<Severity>) -> bool {
         let selects = |severity| self.select(&with_severity(issue, severity)).is_ok();
-        match shown.filter(|_| issue.key.origin() == Origin::Own) {
+        match shown.filter(|_| is_own_or_raised(&issue.key)) {
             None => false,
             Some(shown) if shown < issue.severity => selects(shown),
             // An update pages again if someone has closed the alert in the pager.

@@ -40,7 +40,8 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{Event, IssueEvent, IssueKey, Name, Origin, Severity};
+use tidegate_event::internal::is_own_or_raised;
+use tidegate_event::{Event, IssueEvent, IssueKey, Name, Origin, Resource, Severity};
 use tidegate_store::Change;
 
 pub(crate) use chains::Chain;
@@ -171,6 +172,11 @@ impl Pipeline {
     pub fn observe(&mut self, issue: IssueEvent) {
         self.index(&issue);
         self.events.push(Arc::new(issue.into()));
+    }
+
+    /// Forgets the escalations of a deleted resource. Call it after the run with the closes of its issues.
+    pub fn forget(&mut self, resource: &Resource) -> Vec<Change> {
+        self.chains.forget(resource)
     }
 
     /// Sets the mutes in effect, with the earliest end first.
@@ -304,7 +310,7 @@ fn steps(recipients: &[Recipient<'_>], paths: &[Option<Path>], issue: &IssueEven
 fn longest_delay(recipients: &[Recipient<'_>], steps: &[Step], issue: &IssueEvent) -> Duration {
     let mut longest = steps.last().map_or(Duration::ZERO, |step| step.escalate_after);
     // The severity of an alert is a part of its key.
-    if issue.key.origin() == Origin::Own {
+    if is_own_or_raised(&issue.key) {
         let mut issue = issue.clone();
         for severity in Severity::ALL {
             issue.severity = severity;

@@ -9,7 +9,7 @@ use crate::{ALERT_GROUP, RouteSettings, Selector};
 /// The label with the name of the integration, in the groups of earlier versions.
 pub(crate) const INTEGRATION: &str = "__integration__";
 
-/// Selects issues and notifications by their [labels](tidegate_event::IssueEvent::label_view), and has the
+/// Selects issues and notifications by their [labels](IssueKey::routing_labels), and has the
 /// [settings](RouteSettings) for these issues.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Route {

@@ -406,6 +406,15 @@ impl Ledger {
         self.retired.retain(|retired, _| !resource.covers(retired));
     }
 
+    /// Forgets the labels and the past of a deleted cluster, so that a new one can have its name. Its issues must be closed.
+    pub fn delete_cluster(&mut self, cluster: &str) {
+        let cluster = Resource::new().with_cluster(cluster);
+        self.closed_at.retain(|issue, _| !cluster.covers(issue.resource()));
+        self.labels.remove(&cluster);
+        self.platforms.remove(&cluster);
+        self.forget_cluster(&cluster);
+    }
+
     /// Returns the retired resources with the reasons.
     pub fn retired(&self) -> impl Iterator<Item = (&Resource, &str)> {
         self.retired.iter().map(|(resource, why)| (resource, why.as_str()))
@@ -419,8 +428,18 @@ impl Ledger {
 
     /// Closes the [recovering](Self::is_recovering) issues now, each with the cause of its recovery.
     pub fn close_recovering(&mut self, at: DateTime<Utc>) -> Vec<IssueEvent> {
+        self.close_recovering_if(|_| true, at)
+    }
+
+    /// Like [`close_recovering`](Self::close_recovering), for the selected issues.
+    pub fn close_recovering_if(
+        &mut self,
+        is_selected: impl Fn(&IssueKey) -> bool,
+        at: DateTime<Utc>,
+    ) -> Vec<IssueEvent> {
         let closing = |entry: &Entry| entry.gone.as_ref().map(|(_, cause)| entry.closing(cause.clone(), at));
-        let events: Vec<IssueEvent> = self.open.values().filter_map(closing).collect();
+        let events: Vec<IssueEvent> =
+            self.open.values().filter(|entry| is_selected(&entry.last.key)).filter_map(closing).collect();
         events.into_iter().map(|event| self.record(event, at)).collect()
     }
 

@@ -12,6 +12,7 @@ use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Noti
 
 /// The attachments that are in the JSON form, and so survive a restart.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Saved {
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub(crate) annotations: Labels,
@@ -56,6 +57,9 @@ pub struct Saved {
     /// Whether a stream of a stopped service has recovered, and stays open until the streams that it lists have an issue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_streams: bool,
+    /// Whether the program that runs the router has raised it. It is only set in a key with labels.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub raised: bool,
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.

@@ -24,7 +24,7 @@ use crate::{Name, Notification, Resource, Severity, Signal};
 #[non_exhaustive]
 pub enum ControlPlaneEvent {
     /// The machines of a cluster could not be provisioned. Its issues close, and it is not monitored until
-    /// [`ClusterAvailable`](Self::ClusterAvailable).
+    /// [`ClusterAvailable`](Self::ClusterAvailable), or until it is deleted and created again.
     InstancesProvisionFailed,
     /// The volumes of a cluster could not be provisioned. The cluster stays monitored.
     VolumesProvisionFailed,
@@ -84,14 +84,18 @@ impl ControlPlaneEvent {
     /// Returns the signals to submit together: `notification` with the kind and message of this event, then the signal
     /// that retires or restores its cluster. Without a cluster there is only the notification.
     ///
-    /// Submitted again, the signals take effect again: a late "failed" retires a cluster that is available by now.
+    /// If the notification is a repetition, the router ignores both. So give each attempt its own ID or revision.
     pub fn signals(self, notification: Notification) -> Vec<Signal> {
-        let cluster = notification.resource.cluster.clone();
         let notification =
             Notification { kind: self.kind().into(), message: self.message().to_owned(), ..notification };
-        let mut signals = vec![notification.into()];
-        signals.extend(cluster.and_then(|cluster| self.cluster_signal(Resource::new().with_cluster(cluster))));
-        signals
+        let effect = Self::effect_of(&notification);
+        std::iter::once(notification.into()).chain(effect).collect()
+    }
+
+    /// Returns the signal that follows a notification in [`signals`](Self::signals), if it has one.
+    pub fn effect_of(notification: &Notification) -> Option<Signal> {
+        let cluster = Resource::new().with_cluster(notification.resource.cluster.clone()?);
+        Self::from_kind(&notification.kind)?.cluster_signal(cluster)
     }
 
     fn cluster_signal(self, resource: Resource) -> Option<Signal> {

@@ -40,6 +40,9 @@ pub struct GroupedAlert {
     /// Whether it closed only because its sender no longer reported it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub expired: bool,
+    /// Only set for a raised issue with labels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) routing_labels: Option<Labels>,
 }
 
 /// The reason why an event of an open alert must notify people although its severity is no higher.
@@ -93,6 +96,13 @@ impl GroupContent {
     }
 }
 
+impl GroupedAlert {
+    /// Returns the [labels that routes see](crate::IssueKey::routing_labels).
+    pub fn routing_labels(&self) -> &Labels {
+        self.routing_labels.as_ref().unwrap_or(&self.labels)
+    }
+}
+
 impl From<&IssueEvent> for GroupedAlert {
     fn from(issue: &IssueEvent) -> Self {
         Self {
@@ -104,6 +114,7 @@ impl From<&IssueEvent> for GroupedAlert {
             starts_at: issue.opened_at,
             ends_at: issue.is_closed().then_some(issue.at),
             expired: false,
+            routing_labels: issue.key.saved().raised.then(|| issue.key.routing_labels(Some(issue.severity))),
         }
     }
 }

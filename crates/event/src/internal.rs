@@ -64,6 +64,19 @@ pub fn with_source_labels(mut key: IssueKey, labels: Labels) -> IssueKey {
     key
 }
 
+/// Returns the key of an issue that the program [has raised](Saved::raised).
+pub fn as_raised(mut key: IssueKey) -> IssueKey {
+    if key.origin() == crate::Origin::Alert {
+        key.saved_mut().raised = true;
+    }
+    key
+}
+
+/// Returns whether an issue comes from this process. It then has the configured labels, and its severity can change.
+pub fn is_own_or_raised(key: &IssueKey) -> bool {
+    key.origin() == crate::Origin::Own || key.saved().raised
+}
+
 /// Returns a key with its [incident](Saved::incident).
 pub fn with_incident(mut key: IssueKey, incident: Name) -> IssueKey {
     key.saved_mut().incident = Some(incident);

@@ -38,6 +38,9 @@ impl IssueKey {
     }
 
     /// Sets the labels. They distinguish issues of the same kind and resource, such as the alerts of a Prometheus rule.
+    ///
+    /// Mutes, inhibitions and groups treat an issue with labels like a Prometheus alert. To add labels only for matchers and
+    /// templates, use [`with_extra_labels`](Self::with_extra_labels).
     pub fn with_labels(mut self, labels: Labels) -> Self {
         let inner = Arc::make_mut(&mut self.inner);
         (inner.digest, inner.labels) = (digest(&labels), labels);
@@ -256,6 +259,7 @@ impl fmt::Display for IssueKey {
 
 /// It repeats the fields of [`Saved`], because `flatten` would buffer the members of each group.
 #[derive(Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct Wire {
     kind: Name,
     resource: Resource,
@@ -293,6 +297,8 @@ struct Wire {
     moved: bool,
     #[serde(default)]
     waits_for_streams: bool,
+    #[serde(default)]
+    raised: bool,
 }
 
 #[derive(Serialize)]
@@ -335,6 +341,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             problem: wire.problem.map(Arc::new),
             moved: wire.moved,
             waits_for_streams: wire.waits_for_streams,
+            raised: wire.raised,
         };
         Ok(key)
     }

@@ -111,4 +111,5 @@ pub use sample::{Sample, SampleKind};
 pub use severity::Severity;
 pub use signal::Signal;
 pub use stability::Stability;
+pub use trace::{Resolution, Trace};
 pub use views::{ClusterViews, Detail, Member, MemberRole, NodeView, View, ViewError, ViewErrorKind};

@@ -46,6 +46,18 @@ impl IssueKey {
         }
     }
 
+    /// Returns the labels that routes see.
+    ///
+    /// These are the [view as labels](Self::label_view). An issue from `Handle::raise` also gets the labels of an own issue that
+    /// its key lacks, such as `severity` and `cluster`.
+    pub fn routing_labels(&self, severity: Option<Severity>) -> Labels {
+        if !self.saved().raised {
+            return self.label_view(severity);
+        }
+        let own = own_labels(self.kind(), self.resource(), severity, self.further_labels());
+        pairs(&own).chain(pairs(self.labels())).collect()
+    }
+
     /// Returns the labels of the source, of the part and of the detector. Later ones take precedence.
     fn further_labels(&self) -> impl Iterator<Item = (&str, Name)> {
         let of_part = self.resource().part.as_deref().and_then(|part| Some(Kind::of(self)?.part.labels(part)));

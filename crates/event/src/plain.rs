@@ -83,6 +83,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         problem: None,
         moved: saved.moved,
         waits_for_streams: saved.waits_for_streams,
+        raised: saved.raised,
     };
     key.transient_mut().agent = full.key.transient().agent;
     key.transient_mut().notice = full.notice();
@@ -113,6 +114,7 @@ fn plain_group(group: &GroupContent) -> GroupContent {
 fn plain_alert(alert: &GroupedAlert) -> GroupedAlert {
     GroupedAlert {
         labels: plain_labels(&alert.labels),
+        routing_labels: None,
         annotations: Labels::new(),
         summary: ascii(alert.labels.value("alertname").map_or("alert", |name| name), WORD),
         ..alert.clone()

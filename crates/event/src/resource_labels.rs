@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::internal::{configured_resource, with_source_labels};
+use crate::internal::{configured_resource, is_own_or_raised, with_source_labels};
 use crate::kind::{Kind, Part};
-use crate::{IssueKey, Labels, Name, Origin, Resource};
+use crate::{IssueKey, Labels, Name, Resource};
 
 /// The label with the tenant of a failing integration.
 pub const TENANT_LABEL: &str = "tenant";
@@ -32,6 +32,11 @@ impl ResourceLabels {
         self.set(resource, all);
     }
 
+    /// Removes the labels of a resource and of its parts.
+    pub fn remove(&mut self, resource: &Resource) {
+        self.resources.retain(|labelled, _| !resource.covers(labelled));
+    }
+
     /// Returns the resources with their labels.
     pub fn iter(&self) -> impl Iterator<Item = (&Resource, &Labels)> {
         self.resources.iter()
@@ -46,7 +51,7 @@ impl ResourceLabels {
     /// Returns a key with the labels of its cluster, node and part. The more specific resource takes precedence.
     pub fn apply(&self, key: IssueKey) -> IssueKey {
         let is_empty = self.resources.is_empty() && self.tenants.is_empty();
-        let labels = if is_empty || key.origin() != Origin::Own { Labels::new() } else { self.of(&key) };
+        let labels = if is_empty || !is_own_or_raised(&key) { Labels::new() } else { self.of(&key) };
         with_source_labels(key, labels)
     }
 

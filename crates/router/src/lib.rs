@@ -115,7 +115,7 @@ pub use tidegate_delivery::{
 pub use tidegate_delivery::{
     Action, BatchLane, Course, Evidence, Gate, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries,
     OpenDelivery, Reach, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Verdict, Worst,
-    is_group, routing, with_listed,
+    is_group, routing,
 };
 #[doc(hidden)]
 #[allow(deprecated)]

@@ -132,6 +132,15 @@ impl Overrides {
 
 #[deny(clippy::missing_trait_methods)]
 impl Detector for Overrides {
+    /// Returns `None`, because it has several detectors.
+    fn wrapped(&self) -> Option<&dyn Detector> {
+        None
+    }
+
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+        None
+    }
+
     fn kind(&self) -> &str {
         &self.table.kind
     }

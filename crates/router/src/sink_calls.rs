@@ -63,7 +63,7 @@ impl SinkCaller {
     }
 }
 
-/// Closes an alert. Waits as long as the service requests.
+/// Closes an alert without a router, for the `close` command. Waits as long as the service requests.
 ///
 /// # Errors
 /// The reason why it is still open.

@@ -106,9 +106,6 @@ impl Intake {
     }
 
     /// Publishes the notifications that the router has not stored before. Returns the first one whose id has a conflict.
-    ///
-    /// The router would deliver a repeated one only once, too. But it applies a control plane event each time, and a late
-    /// repetition must not undo a newer event.
     async fn publish_new<'a>(&self, all: &'a [ParsedNotification]) -> Result<Option<&'a Notification>, RouterError> {
         let found = join_all(all.iter().map(|one| self.find(&one.notification))).await;
         let (mut new, mut in_request) = (Vec::new(), Acknowledged::default());

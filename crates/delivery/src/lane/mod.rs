@@ -6,6 +6,7 @@
 mod again;
 mod alerts;
 mod batch;
+mod closing;
 mod dead;
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -23,10 +24,13 @@ use tidegate_store::Change;
 
 pub use alerts::AlertLane;
 pub use batch::{BatchLane, log_position};
+pub use closing::ClosingLane;
 pub use dead::DeadLetter;
 pub(crate) use gate::Admission;
 pub use gate::{Gate, Health};
-pub(crate) use outbox::{Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, read_episode};
+pub(crate) use outbox::{
+    Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, closed_by_hand, read_episode,
+};
 pub use outbox::{Next, Unsaved};
 pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
 pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};

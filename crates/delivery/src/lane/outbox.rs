@@ -4,6 +4,7 @@
 //! it, or rejects it for good. The pipeline sets plans and holds; notifications and replays need neither.
 
 mod agent;
+mod closing;
 mod delivered;
 mod entry;
 mod handover;
@@ -28,6 +29,7 @@ use slab::Slab;
 use tidegate_event::{EpisodeId, IssueKey, Name};
 use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
 
+pub(crate) use self::closing::closed_by_hand;
 pub(crate) use self::delivered::{Delivered, Fingerprint, Received};
 use self::entry::Entry;
 pub(crate) use self::entry::{Waiting, read_episode};

@@ -11,8 +11,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::Ledger;
-use tidegate_event::internal::steady_times;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Severity, time};
+use tidegate_event::internal::{is_own_or_raised, steady_times};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::HoldReason;
@@ -214,7 +214,7 @@ impl Chains {
 
     /// Records the state of an issue. Returns the one before if its severity has changed.
     pub(super) fn observe(&mut self, issue: &IssueEvent) -> Option<Before> {
-        if issue.key.origin() != Origin::Own {
+        if !is_own_or_raised(&issue.key) {
             return None;
         }
         if issue.is_closed() {
@@ -298,6 +298,12 @@ impl Chains {
     pub(super) fn expire(&mut self, ledger: &Ledger, now: DateTime<Utc>) -> Vec<Change> {
         let ended = self.timers.take_due(now).into_iter().filter(|issue| ledger.find(issue).is_none());
         ended.filter_map(|issue| self.remove(&issue).map(|_| deletion(&issue))).collect()
+    }
+
+    /// Forgets the earlier episodes of a resource.
+    pub(super) fn forget(&mut self, resource: &Resource) -> Vec<Change> {
+        let issues: Vec<_> = self.all.keys().filter(|issue| resource.covers(issue.resource())).cloned().collect();
+        issues.iter().filter_map(|issue| self.remove(issue).map(|_| deletion(issue))).collect()
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {

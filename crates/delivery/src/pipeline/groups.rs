@@ -114,6 +114,13 @@ impl Groups {
         self.by_key.get(group).into_iter().flat_map(|id| self.all[*id].listings.keys())
     }
 
+    /// Returns the members that have closed, but are open in the last event of their group.
+    pub(super) fn unsent_ends(&self) -> impl Iterator<Item = &IssueKey> {
+        let groups = self.all.iter().map(|(_, group)| group).filter(|group| group.timing.send_resolved);
+        let listings = groups.flat_map(|group| group.listings.iter());
+        listings.filter(|(_, listing)| listing.ended_at.is_some() && listing.until.is_none()).map(|(member, _)| member)
+    }
+
     /// Returns the severity with which the alert of a group shows a member; `None` if it does not list the member.
     pub(super) fn shown_severity(&self, member: &IssueKey, outbox: &Outbox) -> Option<Severity> {
         let group = self.find(member, None).filter(|group| group.last.is_some())?;

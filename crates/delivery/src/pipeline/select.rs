@@ -167,7 +167,7 @@ impl Subscription {
 
     /// Returns the settings of the first route that matches, or else the defaults.
     pub(crate) fn route(&self, policy: &Policy, issue: &IssueEvent) -> Selection {
-        let labels = issue.label_view();
+        let labels = issue.key.routing_labels(Some(issue.severity));
         let route = self.routes().iter().position(|route| route.matches(&labels, issue.severity));
         let defaults = self.route_defaults();
         let settings = route.and_then(|route| self.routes().get(route)).map_or(defaults, Route::settings);
@@ -181,8 +181,10 @@ impl Subscription {
             timing.group_wait = Duration::ZERO;
             return Selection { route, group: None, timing };
         }
-        let value = |name: &Name| Some((name.clone(), labels.value(name)?.clone()));
-        let group = settings.group_by(defaults).map(|names| names.iter().filter_map(value).collect());
+        let group = settings.group_by(defaults).map(|names| {
+            let labels = issue.label_view();
+            names.iter().filter_map(|name| Some((name.clone(), labels.value(name)?.clone()))).collect()
+        });
         Selection { route, group, timing }
     }
 }

@@ -86,6 +86,11 @@ impl RecipientState {
         if lane.outbox.is_last_run { self.escalations.scheduled().count() } else { 0 }
     }
 
+    /// Returns the members of groups whose close waits for the next message.
+    pub fn unsent_ends(&self) -> impl Iterator<Item = &IssueKey> {
+        self.groups.unsent_ends()
+    }
+
     /// Returns the last events of the open groups.
     pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
         self.groups.open().map(|(last, _)| last)

@@ -51,7 +51,7 @@ impl Subscription {
             Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => true,
             Event::Issue(issue) if issue.key.origin() == Origin::Group => self.covers_group(&issue.key),
             Event::Issue(issue) => {
-                let has_route = |severity| self.covers_labels(&issue.key.label_view(Some(severity)));
+                let has_route = |severity| self.covers_labels(&issue.key.routing_labels(Some(severity)));
                 self.covers_issue(&issue.key) && Severity::ALL.into_iter().any(has_route)
             }
             Event::Notification(one) => {
@@ -97,7 +97,8 @@ impl Subscription {
             Some(content) => {
                 // Of the members beyond the list, only the shared labels are known.
                 let is_cut = content.alerts.iter().filter(|member| member.ends_at.is_none()).count() < content.firing;
-                content.alerts.iter().all(|member| covers(&member.labels)) && (!is_cut || covers(&content.labels))
+                content.alerts.iter().all(|member| covers(member.routing_labels()))
+                    && (!is_cut || covers(&content.labels))
             }
             None => group.resource().cluster.as_ref().is_none_or(|cluster| self.covers_cluster(Some(cluster))),
         }

@@ -36,6 +36,10 @@ impl Platforms {
         }
     }
 
+    pub(crate) fn remove(&mut self, cluster: &tidegate_event::Resource) {
+        self.0.remove(&cluster.cluster);
+    }
+
     pub(crate) fn observe_gossip(&mut self, views: &ClusterViews) {
         let members = views.nodes.iter().flat_map(|node| &node.view).flat_map(|view| &view.members);
         let mut services = members.filter_map(|member| service(member.detail(Detail::VERSION)?));

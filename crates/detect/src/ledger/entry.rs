@@ -99,6 +99,7 @@ impl Entry {
         let has_other_labels = new.extra_labels != last.extra_labels
             || new.source_labels != last.source_labels
             || new.node_address != last.node_address
+            || new.raised != last.raised
             || new.incident != last.incident;
         content.severity != self.last.severity
             || content.stale != self.last.stale

@@ -1,6 +1,7 @@
 //! The past of issues and clusters: closed episodes, their stories and evidence, and the daily figures.
 
 mod closed;
+mod deleted;
 mod evidence;
 mod recaps;
 mod stories;
@@ -22,6 +23,7 @@ use tidegate_store::Change;
 use tokio::time::Instant;
 
 use self::closed::Closed;
+pub(super) use self::deleted::Deleted;
 use self::evidence::Recorder;
 use self::recaps::Recaps;
 use self::stories::Stories;
@@ -35,6 +37,7 @@ const SWEEP: Duration = Duration::from_hours(1);
 pub(super) struct History {
     clock: Arc<dyn Clock>,
     closed: Closed,
+    deleted: Deleted,
     stories: Stories,
     recaps: Recaps,
     evidence: Recorder,
@@ -55,12 +58,15 @@ impl History {
             Stories::load(&*state, &saved.events).await.map_err(|error| failed("cannot read the stories", error))?;
         let evidence =
             Recorder::load(&*state, saved).await.map_err(|error| failed("cannot read the evidence", error))?;
-        let closed = Closed::load(saved);
+        let deleted = Deleted::load(&*state).await?;
+        let mut closed = Closed::load(saved);
+        closed.remove(|event| deleted.episodes.contains_key(&event.episode));
         let recaps = Recaps::load(&*state, saved).await;
         let recaps = recaps.map_err(|error| failed("cannot read the totals of the closed issues", error))?;
         Ok(Self {
             clock: Arc::clone(&parts.clock),
             closed,
+            deleted,
             stories,
             recaps,
             evidence,
@@ -178,6 +184,10 @@ impl History {
         deletions
     }
 
+    pub(super) fn deleted(&self) -> &Deleted {
+        &self.deleted
+    }
+
     pub(super) fn closed(&self) -> Vec<Arc<IssueEvent>> {
         self.closed.list()
     }
@@ -198,6 +208,29 @@ impl History {
             let kept: Vec<_> = named.iter().chain(&self.measured).filter(|other| resource.covers(other)).collect();
             self.readings.remove(resource, &kept);
         }
+    }
+
+    /// Forgets the past of a cluster, and returns the changes to save.
+    pub(super) fn delete_cluster(&mut self, name: &str) -> Vec<Change> {
+        let cluster = Resource::new().with_cluster(name);
+        self.readings.remove(&cluster, &[]);
+        let mut changes = Vec::from_iter(self.stories.clusters.remove(name));
+        for event in self.closed.remove(|event| cluster.covers(event.key.resource())) {
+            changes.extend(self.evidence.forget(event.episode));
+            self.deleted.episodes.insert(event.episode, event.key.clone());
+        }
+        changes.push(self.deleted.save());
+        changes
+    }
+
+    /// Returns the deletions of the episodes of deleted clusters that are no longer needed.
+    pub(super) fn expire_deleted(&mut self, is_needed: impl Fn(&IssueKey, EpisodeId) -> bool) -> Vec<Change> {
+        let delivered = self.deleted.episodes.extract_if(.., |episode, issue| !is_needed(issue, *episode));
+        let mut changes: Vec<_> = delivered.map(|(episode, _)| forget_issue(episode)).collect();
+        if !changes.is_empty() {
+            changes.push(self.deleted.save());
+        }
+        changes
     }
 
     /// Returns the next changes of the state, or all of them at the stop.

@@ -4,8 +4,9 @@ use std::borrow::Borrow;
 use std::sync::Arc;
 
 use tidegate_event::internal::is_only_for_detectors;
-use tidegate_event::{Event, Name, Sample, Signal};
+use tidegate_event::{ControlPlaneEvent, Event, Name, Sample, Signal};
 use tidegate_source::Intake;
+use tokio::sync::mpsc;
 
 use super::Engine;
 use super::effects::Effects;
@@ -48,6 +49,19 @@ impl Engine {
         self.storage.add_lines(lines);
     }
 
+    /// Processes the inputs that are in the queue now.
+    pub(super) fn take_queued(&mut self, inbox: &mut mpsc::Receiver<Input>) {
+        for _ in 0..inbox.len() {
+            let Ok(input) = inbox.try_recv() else { break };
+            self.take(input);
+        }
+    }
+
+    /// Processes a signal of the engine itself, which retires or restores a resource.
+    pub(super) fn take_own(&mut self, signal: Signal) {
+        self.take_intake(None, Intake::new(vec![signal]), &mut Lines::default());
+    }
+
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
         let name = self.sources.name(source);
@@ -72,7 +86,18 @@ impl Engine {
 
     fn take_signals(&mut self, signals: Vec<Signal>, source: &Name, lines: &mut Lines) {
         let mut signals = signals.into_iter();
-        while let Some(signal) = signals.next() {
+        while let Some(mut signal) = signals.next() {
+            if let Signal::Event(Event::Notification(notification)) = &mut signal {
+                let known = self.issues.latest().notifications;
+                known.distinguish(notification);
+                if !known.is_new(notification) {
+                    // A late repetition must not undo a newer event of the control plane.
+                    if signals.as_slice().first() == ControlPlaneEvent::effect_of(notification).as_ref() {
+                        signals.next();
+                    }
+                    continue;
+                }
+            }
             // Most scraped metrics are only forwarded, so their further series bypass the detectors.
             let first = forwarded_sample(&signal).filter(|first| !self.issues.reads(&first.name));
             let further = first.map_or(0, |first| count_same_metric(first, signals.as_slice()));
@@ -96,10 +121,7 @@ impl Engine {
         }
     }
 
-    fn take_signal(&mut self, mut signal: Signal, source: &Name, lines: &mut Lines) {
-        if let Signal::Event(Event::Notification(notification)) = &mut signal {
-            self.issues.latest().notifications.distinguish(notification);
-        }
+    fn take_signal(&mut self, signal: Signal, source: &Name, lines: &mut Lines) {
         if let Some(round) = self.rounds.observe(&signal) {
             let mut effects = self.issues.take_round(&round);
             effects.changes.extend(self.history.add_round(&round));
@@ -122,7 +144,7 @@ impl Engine {
                 }
             }
             Signal::Event(Event::Notification(notification)) => {
-                let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
+                let (changes, forgotten) = self.issues.take_notification(&notification);
                 self.storage.add(changes);
                 let notification = Arc::new(Event::Notification(notification));
                 self.additions.keep(&notification, self.issues.latest().notifications);

@@ -1,12 +1,14 @@
 //! The integrations: the pipeline that decides for them, their lanes, and the calls of their sinks.
 
 mod call_sequence;
+mod closing;
 mod commands;
 mod links;
 mod results;
 mod selection;
 mod sink_issue;
 mod state;
+mod tenant_text;
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,12 +22,13 @@ use tidegate_delivery::{
 };
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::Essentials;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Sample, Signal};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Resource, Sample, Signal};
 use tidegate_source::Intake;
 use tidegate_store::{Change, Position};
 use tokio::runtime;
 use tokio::task::{JoinError, JoinSet};
 
+pub(crate) use self::closing::Closing;
 pub(super) use self::commands::NextSave;
 use self::links::Links;
 pub(super) use self::sink_issue::issue_key;
@@ -150,6 +153,11 @@ impl Integrations {
         self.unclaimed_groups.observe(event);
     }
 
+    /// Forgets the escalations of a deleted cluster.
+    pub(super) fn forget(&mut self, cluster: &Resource) -> Vec<Change> {
+        self.pipeline.forget(cluster)
+    }
+
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         self.clock_offset += step;
         self.all.values_mut().for_each(|state| state.alerts.set_clock_offset(self.clock_offset));
@@ -269,7 +277,11 @@ impl Integrations {
         let mut wake = None;
         for (name, state) in &mut self.all {
             // The calls before a removal or another destination must not overlap with new ones.
-            if self.former_calls.contains_key(name) || state.is_suspended {
+            if self.former_calls.contains_key(name) {
+                continue;
+            }
+            if state.is_suspended {
+                wake = sooner(wake, state.send_closes(tasks, &self.links, now));
                 continue;
             }
             wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
@@ -350,6 +362,12 @@ impl Integrations {
     /// Returns whether a present or a removed integration has yet to close an episode.
     pub(super) fn needs(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
         self.all.values().any(|state| state.alerts.has_issue(issue, episode)) || self.removed.needs(episode)
+    }
+
+    /// Returns whether an integration has yet to close an episode, also in a group. It reads all members.
+    pub(super) fn awaits_close(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
+        self.needs(issue, episode)
+            || self.all.values().any(|state| state.pipeline.unsent_ends().any(|member| member == issue))
     }
 
     /// Returns the position up to which an integration has read the bulk log; `None` if it is unavailable.
@@ -444,10 +462,15 @@ impl Integrations {
     }
 
     /// Returns what is left to deliver after a stop.
-    pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Leftover {
+    pub(super) fn leftover(
+        &self,
+        end: Option<Position>,
+        is_cleared: impl Fn(&IssueKey) -> bool,
+        now: DateTime<Utc>,
+    ) -> Leftover {
         Leftover {
             integrations: self.all.values().filter_map(|state| state.leftover(end, now)).collect(),
-            reports: self.all.values().filter_map(|state| state.undelivered(end, now)).collect(),
+            reports: self.all.values().filter_map(|state| state.undelivered(end, &is_cleared, now)).collect(),
         }
     }
 

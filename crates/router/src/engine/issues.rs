@@ -28,7 +28,9 @@ use tidegate_detect::internal::{CoverageTracker, Deployment, writer};
 use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, SUPPLY, Trace, is_built_in_metric, is_permanent, saved, set_times};
+use tidegate_event::internal::{
+    Audience, SUPPLY, Trace, as_raised, is_built_in_metric, is_permanent, saved, set_times,
+};
 use tidegate_event::{
     ClusterChange, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource, Sample, Signal,
 };
@@ -46,6 +48,7 @@ use self::refusal_issue::RefusalIssue;
 use self::shard::Shard;
 pub(super) use self::shard::plain;
 use super::effects::Effects;
+use super::history::Deleted;
 use crate::demand::Demand;
 use crate::{Alert, AlertStatus, OWN_KINDS, Readings, RouterBuilder};
 
@@ -88,6 +91,7 @@ impl Issues {
         parts: &mut RouterBuilder,
         detected: Arc<BTreeSet<Name>>,
         saved: &mut SavedEvents,
+        deleted: &Deleted,
     ) -> Result<Self, RouterError> {
         let state = Arc::clone(&parts.state);
         let catalog = Catalog::find(&*state, Catalog::KEY).await;
@@ -107,7 +111,9 @@ impl Issues {
         });
         // The router closes its own issues at a start, which is no recovery.
         let is_measured = |key: &IssueKey| key.origin() == Origin::Own && !OWN_KINDS.contains(&&**key.kind());
-        for issue in issues.clone().filter(|issue| issue.is_closed() && is_measured(&issue.key)) {
+        for issue in issues.clone().filter(|issue| {
+            issue.is_closed() && is_measured(&issue.key) && !deleted.episodes.contains_key(&issue.episode)
+        }) {
             ledger.restore_close(issue);
         }
         let last_event = issues.clone().map(|issue| issue.at).max();
@@ -246,7 +252,6 @@ impl Issues {
                     "a source has submitted an issue; only detectors can open issues"
                 );
             }
-            Signal::Event(Event::Notification(notification)) if !self.notifications.is_new(notification) => {}
             Signal::Restored { resource } => {
                 if self.reinstate(resource, &mut effects) {
                     self.observe(signal, ratios, &mut effects);
@@ -262,9 +267,9 @@ impl Issues {
         effects
     }
 
-    /// Remembers a notification, unless it is known. Returns the changes, and the hash of the oldest one if that is forgotten.
-    pub(super) fn take_notification(&mut self, notification: &Notification) -> Option<(Vec<Change>, Option<u128>)> {
-        self.notifications.is_new(notification).then(|| self.notifications.add(notification))
+    /// Remembers a new notification. Returns the changes, and the hash of the oldest one if that is forgotten.
+    pub(super) fn take_notification(&mut self, notification: &Notification) -> (Vec<Change>, Option<u128>) {
+        self.notifications.add(notification)
     }
 
     /// Opens, updates and closes the issues of alerts. Also returns whether new ones were refused.
@@ -285,7 +290,7 @@ impl Issues {
         } else if matches!(condition, Condition::Met(_)) && self.catalog.raised.insert(key.kind().clone()) {
             effects.changes.push(self.save_catalog());
         }
-        self.findings.push(Finding::new(key, condition, self.clock.now()));
+        self.findings.push(Finding::new(as_raised(key), condition, self.clock.now()));
         self.apply_findings(&mut effects);
         effects
     }
@@ -359,6 +364,17 @@ impl Issues {
     /// Closes the issues that only stay open in case their problem returns.
     pub(super) fn close_recovering(&mut self) -> Effects {
         Effects::of_events(self.ledger.close_recovering(self.clock.now()))
+    }
+
+    /// Closes those of them that the program has cleared.
+    pub(super) fn close_cleared(&mut self) -> Effects {
+        let is_raised = |key: &IssueKey| self.catalog.raised.contains(key.kind());
+        Effects::of_events(self.ledger.close_recovering_if(is_raised, self.clock.now()))
+    }
+
+    /// Returns whether the program has raised and cleared an issue.
+    pub(super) fn is_cleared(&self, key: &IssueKey) -> bool {
+        self.catalog.raised.contains(key.kind()) && self.ledger.find(key).is_none()
     }
 
     /// Closes issues for a person. Their detectors forget them, so that only a new measurement opens them again.

@@ -8,6 +8,7 @@
 
 mod additions;
 mod clocks;
+mod clusters;
 mod effects;
 mod error_text;
 mod freezes;
@@ -39,6 +40,7 @@ use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
 use self::history::History;
+pub(crate) use self::integrations::Closing;
 use self::integrations::{Finished, Integrations};
 use self::issue_counts::IssueCounts;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
@@ -151,8 +153,12 @@ impl Engine {
             let cause = "tidegate was stopped while the store failed, and no longer checks it.";
             self.step(|engine| engine.issues.close_own(store_issue::key(), cause));
         }
-        if self.is_volatile && !self.integrations.is_handing_over() {
-            self.prepare_last_stop();
+        if !self.integrations.is_handing_over() {
+            // A short program may never run again.
+            self.step(|engine| engine.issues.close_cleared());
+            if self.is_volatile {
+                self.prepare_last_stop();
+            }
         }
         self.save_progress(true);
         self.storage.add(self.history.take_review());
@@ -182,7 +188,7 @@ impl Engine {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
             return Err(self.stop_error(RouterErrorKind::Store, context));
         }
-        Ok(self.integrations.leftover(end, self.clocks.steady.now()))
+        Ok(self.integrations.leftover(end, |issue| self.issues.is_cleared(issue), self.clocks.steady.now()))
     }
 
     /// Sends what would otherwise wait for a later run, which will not have this state.
@@ -244,9 +250,7 @@ impl Engine {
     fn act(&mut self) -> Instant {
         self.cover_listed_streams();
         // Before the write, so that its results are saved with the issues that have caused them.
-        let (effects, next_run) =
-            self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clocks.steady.now());
-        self.apply(effects);
+        let next_run = self.decide();
         self.storage.write(|number, changes| {
             self.integrations.take_changes(number, changes);
             // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
@@ -257,6 +261,14 @@ impl Engine {
         let wake = sooner(next_run, self.send(now)).map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
         [wake, self.storage.ready_at()].into_iter().flatten().fold(hour, Instant::min)
+    }
+
+    /// Runs the pipeline. Returns when to do so again.
+    fn decide(&mut self) -> Option<DateTime<Utc>> {
+        let (effects, next_run) =
+            self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clocks.steady.now());
+        self.apply(effects);
+        next_run
     }
 
     /// Starts the calls of the sinks. Returns when more is due.
@@ -318,6 +330,8 @@ impl Engine {
         self.storage.add_later(self.integrations.clean_up(now));
         self.storage.add_later(self.history.take_review());
         self.storage.add_later(self.history.expire(|issue, episode| self.integrations.needs(issue, episode), date));
+        self.storage
+            .add_later(self.history.expire_deleted(|issue, episode| self.integrations.awaits_close(issue, episode)));
         self.storage.delete_lines(self.integrations.delivered_to().filter(|_| !self.additions.needs_lines()));
         self.storage.probe_state(now);
     }

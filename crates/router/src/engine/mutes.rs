@@ -10,7 +10,7 @@ use tidegate_event::{EpisodeId, IssueEvent, Name};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use crate::handle::{EpisodeMute, MuteChange};
-use crate::{Integration, Mute, MuteWindow, RouterError, RouterErrorKind, Silence};
+use crate::{Integration, Matcher, Mute, MuteWindow, Operator, RouterError, RouterErrorKind, Silence};
 
 /// How long an expired silence is listed, as in Alertmanager.
 const RETENTION: TimeDelta = TimeDelta::days(5);
@@ -215,6 +215,20 @@ impl Mutes {
             let open = open.get_or_insert_with(|| ledger.open().map(|issue| issue.episode).collect());
             if !mute.matcher.episodes.iter().any(|episode| open.contains(episode)) {
                 mute.end = mute.end.min(now);
+            }
+        }
+    }
+
+    /// Ends the mutes that can only match one cluster. The next [`check`](Self::check) removes them.
+    pub(super) fn end_of_cluster(&mut self, cluster: &Name, now: DateTime<Utc>) {
+        let names_it =
+            |one: &Matcher| (one.name(), one.operator(), one.value()) == ("cluster", Operator::Equal, &**cluster);
+        for Mute { matcher, start, end, .. } in self.saved.values_mut() {
+            if matcher.resource.cluster.as_ref() == Some(cluster)
+                || matcher.labels.matchers.as_slice().iter().any(names_it)
+            {
+                *start = now.min(*start);
+                *end = now.min(*end);
             }
         }
     }

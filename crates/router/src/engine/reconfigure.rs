@@ -65,6 +65,9 @@ impl Engine {
             let context = format!("there is a source `{}` already; replace it, or use another name", source.name);
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
         }
+        if let Some(resource) = source.resources.iter().find(|resource| self.issues.ledger().is_retired(resource)) {
+            tracing::warn!(source = %source.name, %resource, "the resource is retired, so it is not monitored until it is restored");
+        }
         self.storage.add(self.additions.add(Added::Source(&source.name), false));
         self.swap_source(None, Some(source));
         Ok(())
@@ -81,11 +84,9 @@ impl Engine {
         let number = self.sources.find(name).ok_or_else(missing)?;
         self.sources.stop(number).await;
         // Its last inputs must not be lost, nor open an issue after the removal.
-        for _ in 0..inbox.len() {
-            let Ok(input) = inbox.try_recv() else { break };
-            self.take(input);
-        }
-        if successor.is_none() {
+        self.take_queued(inbox);
+        let is_removed = successor.is_none();
+        if is_removed {
             self.sources.remove_position(name);
             self.storage.add(self.additions.remove(Added::Source(name)));
             self.storage.request_save();
@@ -93,6 +94,9 @@ impl Engine {
         self.issues.coverage_tracker().remove_source(name);
         let former = self.sources.take(number);
         self.swap_source(former.as_ref(), successor);
+        if let Some(former) = former.filter(|_| is_removed) {
+            self.forget_failed_provisioning(&former.resources);
+        }
         Ok(())
     }
 

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use super::Engine;
 use super::integrations::NextSave;
 use super::issues::{AcknowledgementChange, Episodes};
-use super::storage::{ACKNOWLEDGEMENT_STAYS, ALERTS_STAY, ISSUES_STAY, MUTES_STAY, Reply, Requested};
+use super::storage::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use crate::handle::{Command, EpisodeMute, MuteChange, Request};
 use crate::intake_queue::Input;
 use crate::{RouterError, RouterErrorKind, Snapshot};
@@ -72,9 +72,12 @@ impl Engine {
                 self.step(|engine| engine.issues.take_findings());
             }
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
-            Request::Suspend(name, reply) => drop(reply.send(self.integrations.suspend(&name))),
-            Request::Save(reply) => {
-                self.request(reply, |engine| engine.storage.check_state(ALERTS_STAY).map(|()| Requested::Save));
+            Request::CloseAlerts(name, reply) => {
+                drop(reply.send(self.integrations.close_alerts(&name, self.issues.ledger())));
+            }
+            Request::DeleteCluster(name, reply) => {
+                let deleted = self.delete_cluster(&name, inbox).await;
+                self.request(reply, |_| deleted.map(|()| Requested::Close));
             }
             Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
         }
@@ -201,7 +204,7 @@ impl Engine {
                         .extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
                     self.apply(effects);
                 }
-                Requested::Close | Requested::Save => {}
+                Requested::Close => {}
             }
         }
     }

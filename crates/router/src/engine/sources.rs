@@ -195,6 +195,12 @@ impl Sources {
         self.all.iter().find(|(_, source)| *source.name == *name).map(|(number, _)| *number)
     }
 
+    /// Returns the sources that name only resources of this cluster.
+    pub(super) fn within(&self, cluster: &Resource) -> Vec<Name> {
+        let sources = self.all.values().filter(|source| cluster.covers(source.issue_key().resource()));
+        sources.map(|source| source.name.clone()).collect()
+    }
+
     /// Ends the task of a source. Its last inputs can still be in the queue.
     pub(super) async fn stop(&mut self, source: usize) {
         let Some(source) = self.all.get_mut(&source) else { return };

@@ -27,7 +27,7 @@ pub(super) use self::lines::Lines;
 use self::log_issues::LogIssues;
 use self::pace::Pace;
 pub(super) use self::pace::{MAX_WAIT, Paced};
-pub(super) use self::requests::{ACKNOWLEDGEMENT_STAYS, ALERTS_STAY, ISSUES_STAY, MUTES_STAY, Reply, Requested};
+pub(super) use self::requests::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use self::requests::{UnsavedRequests, not_saved};
 pub(super) use self::store_issue::{Store, StoreFault};
 use self::writer::{Batch, Writer, Written};

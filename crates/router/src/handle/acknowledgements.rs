@@ -12,6 +12,7 @@ use crate::engine::{AcknowledgementChange, Episodes};
 /// The most characters of a note, as for the reason of a mute.
 const LONGEST_NOTE: usize = 500;
 
+/// # Acknowledge issues
 impl Handle {
     /// The most issues to acknowledge or take back in one call. The router sends no alerts meanwhile.
     #[doc(hidden)]

@@ -10,6 +10,7 @@ use super::{Handle, Request, stopped};
 use crate::engine::Refusal;
 use crate::{ALERT_GROUP, Alert, AlertSettings, AlertStatus, RouterError, RouterErrorKind};
 
+/// # Submit Prometheus alerts
 impl Handle {
     /// Opens, updates and closes the issues of alerts. Returns once the opens and closes are durable.
     ///

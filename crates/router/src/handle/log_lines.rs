@@ -28,6 +28,7 @@ pub struct LogLines {
     pub is_cut: bool,
 }
 
+/// # Read log lines
 impl Handle {
     /// Returns the log lines of a node, or of all nodes of a cluster, around a time, oldest first: up to 30 from the 5 minutes
     /// before, and up to 20 from the 2 minutes after it.

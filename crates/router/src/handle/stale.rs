@@ -7,6 +7,7 @@ use super::{Handle, Request};
 use crate::RouterError;
 use crate::engine::Episodes;
 
+/// # Close stale issues
 impl Handle {
     /// Closes a stale issue, that of an absent series or of lost events, or such members of a group. Returns once that is durable.
     ///

@@ -28,19 +28,19 @@ async fn clear(router: &Running, node: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stop_closes_a_recovering_issue_only_if_no_later_run_can() {
+async fn stop_closes_a_recovering_issue_of_a_detector_only_if_no_later_run_can() {
     for (is_volatile, closes) in [(true, 2), (false, 1)] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
         let builder = if is_volatile { volatile(&world) } else { world.router() };
         let router = run(builder.with_integration(integration("ops", &sink))).await;
         raise(&router, "still-broken").await;
-        for _ in 0..2 {
-            raise(&router, "a").await;
-            clear(&router, "a").await;
+        for level in [0.9, 0.1, 0.9, 0.1] {
+            router.publish(world.level("a", level)).await;
+            wait(1).await;
         }
         router.leftover().await.into_result().expect("all is delivered");
         let closed: Vec<String> = sink.accepted().into_iter().filter(|event| event.ends_with("closed")).collect();
-        assert_eq!(closed, vec!["payments a closed"; closes]);
+        assert_eq!(closed, vec!["level a closed"; closes]);
     }
 }
 

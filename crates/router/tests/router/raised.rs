@@ -1,8 +1,8 @@
 //! Issues that the program itself raises, and invalid calls.
 
 use tidegate_detect::IssueDetails;
-use tidegate_event::{EventKind, IssueKey, Severity};
-use tidegate_router::{Integration, Router, RouterErrorKind, Subscription};
+use tidegate_event::{EventKind, IssueKey, Labels, Resource, Severity};
+use tidegate_router::{Alert, Integration, Route, RouteSettings, Router, RouterErrorKind, Selector, Subscription};
 use tidegate_sink::Profile;
 #[cfg(feature = "disk")]
 use tidegate_store::StoreErrorKind;
@@ -120,4 +120,65 @@ async fn calls_fail_if_the_router_is_not_started() {
         router.run().await
     });
     handle.snapshot().await.expect("a late start");
+}
+
+fn nightly() -> IssueKey {
+    IssueKey::new("backups-fail", resource("a")).with_labels(Labels::from_iter([("job", "nightly")]))
+}
+
+fn routed(route: Route, sink: &MockSink) -> Integration {
+    Integration::new("ops", sink.clone(), Subscription::new([EventKind::Issue]).with_route(route))
+}
+
+#[tokio::test(start_paused = true)]
+async fn routes_see_the_usual_labels_of_a_raised_issue_but_not_of_an_alert() {
+    for matcher in ["severity=critical", "cluster=orders", "alertname=backups-fail", "env=production", "job=nightly"] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let labels = || Labels::from_iter([("env", "production")]);
+        let builder = || world.router().with_labels(Resource::new().with_cluster("orders"), labels());
+        let router = run(builder()).await;
+        router.handle.raise(nightly(), details(Severity::Critical)).await.expect("saved");
+        router.crash().await;
+
+        let route = Route::new(Selector::new(matcher.parse().expect("valid")));
+        let router = run(builder().with_integration(routed(route, &ops))).await;
+        let alert = Alert::new(Labels::from_iter([("alertname", "Other"), ("cluster", "orders")]));
+        router.handle.submit_alerts(vec![alert]).await.expect("saved");
+        wait(60).await;
+        assert_eq!(ops.accepted().len(), 1 + usize::from(matcher == "cluster=orders"), "{matcher}");
+        let issues = router.handle.snapshot().await.expect("the router runs").issues;
+        let raised = issues.iter().find(|issue| issue.key.id() == nightly().id()).expect("the same ID");
+        assert_eq!(raised.label_view(), *nightly().labels());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_run_of_a_short_program_closes_its_cleared_issue() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    for runs in 1..=3 {
+        let router = run(world.router().with_integration(integration("ops", &ops))).await;
+        router.handle.raise(payments(), details(Severity::Error)).await.expect("saved");
+        router.handle.clear(payments(), "It works.").await.expect("saved");
+        router.leftover().await.into_result().expect("delivered");
+        assert_eq!(ops.accepted().iter().filter(|event| event.ends_with("closed")).count(), runs);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_is_an_error_exactly_if_the_close_of_a_cleared_issue_still_waits() {
+    let single = RouteSettings::new().with_group_interval(Duration::from_mins(5));
+    for settings in [single.clone(), single.with_group_by(["job"])] {
+        for seconds in [0, 400] {
+            let (world, ops) = (World::new(), MockSink::new("ops"));
+            let route = Route::default().with_settings(settings.clone());
+            let router = run(world.router().with_integration(routed(route, &ops))).await;
+            router.handle.raise(nightly(), details(Severity::Error)).await.expect("saved");
+            wait(60).await;
+            router.handle.clear(nightly(), "It works.").await.expect("saved");
+            wait(seconds).await;
+            let result = router.leftover().await.into_result();
+            let is_closed = ops.accepted().iter().any(|event| event.ends_with("closed"));
+            assert_eq!(result.is_ok(), is_closed, "{settings:?} after {seconds} s: {result:?}");
+        }
+    }
 }

@@ -82,15 +82,45 @@ async fn group_of_an_added_integration_continues_after_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn removal_can_close_the_alerts_and_reports_a_failure() {
+async fn removal_waits_for_a_running_delivery_and_retries_the_close() {
     let (world, ops) = (World::new(), MockSink::new("ops"));
     let router = run(world.router().with_integration(integration("ops", &ops))).await;
     ops.next([Response::Late(std::time::Duration::from_secs(5)), Response::Fail(SinkErrorKind::Unreachable)]);
     router.publish(world.level("a", 0.9)).await;
-    assert_eq!(router.handle.close_and_remove("ops").await.expect_err("down").kind(), RouterErrorKind::AlertsOpen);
     router.handle.close_and_remove("ops").await.expect("accepted");
     assert_eq!(ops.accepted(), ["level a open", "level a closed"]);
     assert_eq!((ops.calls()[2].prior(), router.open().await.len()), (Some(1), 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_fails_in_bounded_time_and_closes_each_alert_once() {
+    for (failure, seconds) in [(SinkErrorKind::Unauthorized, 0), (SinkErrorKind::Unavailable, 90)] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router().with_integration(integration("ops", &ops))).await;
+        router.handle.publish(["a", "b"].map(|node| world.level(node, 0.9))).await.expect("saved");
+        wait(1).await;
+        ops.always(Response::Fail(failure)).next([Response::Accept]);
+        let start = world.now();
+        assert_eq!(router.handle.close_and_remove("ops").await.expect_err("down").kind(), RouterErrorKind::AlertsOpen);
+        assert_eq!((world.now() - start).num_seconds(), seconds);
+        ops.always(Response::Accept);
+        wait(60).await;
+        router.handle.close_and_remove("ops").await.expect("accepted");
+        assert_eq!(ops.accepted(), ["level a open", "level b open", "level a closed", "level b closed"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn integration_that_stays_after_a_failed_removal_gets_its_alerts_again() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &ops))).await;
+    router.handle.publish(["a", "b"].map(|node| world.level(node, 0.9))).await.expect("saved");
+    wait(1).await;
+    ops.next([Response::Accept, Response::Fail(SinkErrorKind::Unauthorized)]);
+    router.handle.close_and_remove("ops").await.expect_err("revoked");
+    router.handle.replace(integration("ops", &ops)).await.expect("it exists");
+    wait(1).await;
+    assert_eq!(ops.accepted()[2..], ["level a closed", "level a open", "level b open"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -113,6 +143,11 @@ async fn delivery_failure_reaches_only_its_tenant_and_the_operator() {
     router.publish(world.level("a", 0.9)).await;
     wait(30).await;
     assert_eq!([pager.accepted(), operator.accepted()], [["sink-unavailable chat open"]; 2]);
+    let remedy = |sink: &MockSink| match &*sink.calls()[0].batch[0].event {
+        Event::Issue(issue) => issue.remedy.to_string(),
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(remedy(&operator), remedy(&pager) + " To test it, run: tidegate test chat");
     assert_eq!(other.accepted(), [""; 0]);
 }
 

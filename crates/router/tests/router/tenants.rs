@@ -4,9 +4,14 @@
 
 use std::collections::BTreeSet;
 
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Random, Secret};
-use tidegate_event::{Event, EventKind, LogRecord, Notification, Resource, Sample};
-use tidegate_router::{Integration, Subscription};
+use tidegate_detect::IssueDetails;
+use tidegate_event::{
+    ControlPlaneEvent, Event, EventKind, IssueEvent, IssueKey, Labels, LogRecord, Notification, Resource, Sample,
+    Severity,
+};
+use tidegate_router::{Integration, Mute, MuteMatcher, RouterErrorKind, Subscription};
 use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::feed::Feed;
@@ -28,6 +33,12 @@ struct Tenant {
     open: Vec<String>,
     /// The texts of its notifications and log lines.
     expected: BTreeSet<String>,
+    /// The nodes of its present cluster. A new cluster uses the same names again.
+    nodes: usize,
+    /// The IDs of its failed provisioning jobs.
+    failed_jobs: Vec<String>,
+    /// When its last cluster was deleted.
+    deleted_at: Option<DateTime<Utc>>,
 }
 
 impl Tenant {
@@ -45,6 +56,9 @@ impl Tenant {
             events: 0,
             open: Vec::new(),
             expected: BTreeSet::new(),
+            nodes: 0,
+            deleted_at: None,
+            failed_jobs: Vec::new(),
         }
     }
 
@@ -66,6 +80,56 @@ impl Tenant {
         self.openings += 1;
     }
 
+    /// Publishes all its provisioning failures. Only a new one has an effect.
+    async fn publish_failures(&self, router: &Running, world: &World) {
+        let event = ControlPlaneEvent::InstancesProvisionFailed;
+        for job in &self.failed_jobs {
+            let signals = event.signals(event.notification(job, &*self.name, world.now()));
+            router.handle.publish(signals).await.expect("saved");
+        }
+    }
+
+    /// Gives its cluster a raised issue, labels and a mute, deletes it, and creates one with the same name.
+    async fn recreate_cluster(&mut self, router: &Running, world: &World, has_failed: bool) {
+        let handle = &router.handle;
+        let details = IssueDetails::new(Severity::Error, "Backups fail");
+        handle.raise(IssueKey::new("backups-fail", self.cluster()), details).await.expect("saved");
+        handle.set_labels(self.cluster().with_node("1"), Labels::from_iter([("plan", "trial")])).await.expect("set");
+        let matcher = MuteMatcher::new().with_resource(self.cluster());
+        handle
+            .mute(Mute::new(&*self.name, matcher, world.now(), world.now() + TimeDelta::days(1)))
+            .await
+            .expect("saved");
+        if has_failed {
+            self.failed_jobs.push(format!("job-{}", self.failed_jobs.len()));
+            self.publish_failures(router, world).await;
+        }
+        handle.delete_cluster(&*self.name).await.expect("saved");
+        self.deleted_at = Some(world.now());
+        self.open.clear();
+        self.nodes = 0;
+        self.add_source(router).await;
+    }
+
+    /// Returns its open issues, without their times and episodes.
+    async fn issues(&self, router: &Running) -> Vec<String> {
+        let issues = router.handle.snapshot().await.expect("the router runs").issues;
+        let describe = |issue: &IssueEvent| format!("{:?} {:?} {}", issue.label_view(), issue.stability(), issue.cause);
+        issues.iter().filter(|issue| self.cluster().covers(issue.key.resource())).map(describe).collect()
+    }
+
+    /// Compares its issues with those of a router that has seen only its present problems.
+    async fn assert_like_fresh(&self, router: &Running, seed: u64) {
+        let world = World::new();
+        let fresh = run(world.router()).await;
+        for node in &self.open {
+            let sample = Sample::new(LEVEL, self.cluster().with_node(&**node), 0.9, "1", world.now());
+            fresh.publish(sample.expect("finite").into()).await;
+        }
+        assert_eq!(self.issues(router).await, self.issues(&fresh).await, "seed {seed}");
+        fresh.crash().await;
+    }
+
     fn next_event(&mut self, world: &World, random: &mut Random) -> Event {
         self.events += 1;
         let (number, cluster) = (self.events.to_string(), self.cluster());
@@ -83,8 +147,9 @@ impl Tenant {
             }
             2 if !self.open.is_empty() => level(&self.open.remove(0), 0.1).expect("finite").into(),
             _ => {
-                self.open.push(number.clone());
-                level(&number, 0.9).expect("finite").into()
+                self.nodes += 1;
+                self.open.push(self.nodes.to_string());
+                level(&self.nodes.to_string(), 0.9).expect("finite").into()
             }
         }
     }
@@ -101,6 +166,18 @@ impl Tenant {
         }
     }
 
+    fn open_alerts(&self) -> BTreeSet<IssueKey> {
+        let mut open = BTreeSet::new();
+        for delivery in self.sink.calls().iter().filter(|call| call.accepted).flat_map(|call| &call.batch) {
+            match &*delivery.event {
+                Event::Issue(issue) if issue.is_closed() => _ = open.remove(&issue.key),
+                Event::Issue(issue) => _ = open.insert(issue.key.clone()),
+                _ => {}
+            }
+        }
+        open
+    }
+
     fn assert_complete(&self, seed: u64) {
         let (mut shown, mut texts) = (BTreeSet::new(), BTreeSet::new());
         for delivery in self.sink.calls().iter().filter(|call| call.accepted).flat_map(|call| &call.batch) {
@@ -108,7 +185,8 @@ impl Tenant {
             match &*delivery.event {
                 Event::Issue(issue) if **issue.key.kind() != *LEVEL => continue,
                 Event::Issue(issue) if issue.is_closed() => {
-                    assert!(!self.open.contains(&node), "seed {seed}: a false close for {}", self.name);
+                    let is_former = Some(issue.at) <= self.deleted_at;
+                    assert!(is_former || !self.open.contains(&node), "seed {seed}: a false close for {}", self.name);
                     shown.remove(&node)
                 }
                 Event::Issue(_) => shown.insert(node),
@@ -189,7 +267,7 @@ impl Platform {
     async fn step(&mut self, router: &Running) {
         let index = self.pick();
         let tenant = &mut self.tenants[index];
-        match self.random.below(20) {
+        match self.random.below(24) {
             0 => _ = tenant.sink.always(Response::Fail(SinkErrorKind::Unauthorized)),
             1 => _ = tenant.sink.always(Response::Fail(SinkErrorKind::Unreachable)),
             2 => _ = tenant.sink.always(Response::Accept),
@@ -209,6 +287,19 @@ impl Platform {
                 self.tenants[index].add_source(router).await;
             }
             6 => wait(3).await,
+            7 | 8 => tenant.recreate_cluster(router, &self.world, self.random.one_in(2)).await,
+            9 => tenant.publish_failures(router, &self.world).await,
+            10 => {
+                if let Err(error) = router.handle.close_and_remove(&*tenant.integration).await {
+                    assert_eq!(error.kind(), RouterErrorKind::AlertsOpen);
+                    router.handle.remove(&*tenant.integration).await.expect("it exists");
+                } else {
+                    assert_eq!(tenant.open_alerts(), BTreeSet::new(), "{}", tenant.name);
+                }
+                router.handle.delete_cluster(self.succeed(index, false)).await.expect("saved");
+                router.handle.add(self.tenants[index].integration()).await.expect("a new name");
+                self.tenants[index].add_source(router).await;
+            }
             _ => {
                 let event = tenant.next_event(&self.world, &mut self.random);
                 tenant.feed.publish(event, &tenant.events.to_string()).await.expect("saved");
@@ -233,6 +324,10 @@ async fn play(seed: u64, tenants: usize, steps: usize) {
         tenant.sink.always(Response::Accept);
     }
     wait(400).await;
+    for tenant in &platform.tenants {
+        tenant.assert_like_fresh(&router, seed).await;
+        assert!(tenant.open_alerts().iter().all(|alert| &**alert.kind() != "backups-fail"), "seed {seed}");
+    }
     router.crash().await;
     platform.tenants.iter().chain(&platform.former).for_each(|tenant| tenant.assert_isolated(seed));
     platform.tenants.iter().for_each(|tenant| tenant.assert_complete(seed));

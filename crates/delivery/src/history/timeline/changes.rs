@@ -73,6 +73,11 @@ impl ClusterLog {
         Ok(Self { clusters: clusters.map(|cluster| (cluster.name.clone(), cluster)).collect() })
     }
 
+    /// Forgets a cluster, and returns the deletion of its record.
+    pub fn remove(&mut self, cluster: &str) -> Option<Change> {
+        self.clusters.remove(cluster).map(|_| Change::delete(Cluster::SPACE, key(cluster)))
+    }
+
     /// Returns the changes to save after a round of gossip; usually none.
     pub fn observe(&mut self, round: &ClusterRound<'_>) -> Vec<Change> {
         let views = round.views;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::Deserialize;
 use tidegate_event::internal::without_text;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name, Notification};
+use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Notification};
 use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
-use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Stamp, Subject, Waiting, batch_key, read_episode};
+use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Stamp, Subject, Waiting, batch_key, closed_by_hand, read_episode};
 use crate::pipeline::Chain;
 use crate::saved::events::{SavedEvents, find_issue};
 use crate::saved::logs::{end_of, look_through};
@@ -96,16 +96,10 @@ impl Records {
                 continue;
             }
             let id = DeliveryId::new(integration, &format!("close/{}", issue.episode));
-            let mut closing = IssueEvent { state: IssueState::Closed, stale: false, ..(**issue).clone() };
+            let mut closing = closed_by_hand(issue, now);
             closing.key = delivered.alert_key(&closing.key);
-            if !issue.is_closed() {
-                "Closed by hand: tidegate no longer reports this issue here. It may persist."
-                    .clone_into(&mut closing.cause);
-                closing.sequence = issue.sequence.saturating_add(1);
-                closing.at = now.max(issue.at);
-            }
             let closing = if delivered.is_inherited { without_text(&closing) } else { closing };
-            let delivery = Delivery::new(id, Arc::new(closing.truncated().into())).with_maybe_applied();
+            let delivery = Delivery::new(id, Arc::new(closing.into())).with_maybe_applied();
             let delivery = Delivery { prior: delivered.receipt, ..delivery };
             alerts.entry(integration.into()).or_default().push(delivery);
         }

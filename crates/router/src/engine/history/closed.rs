@@ -46,6 +46,13 @@ impl Closed {
         }));
     }
 
+    /// Removes and returns the selected episodes.
+    pub(super) fn remove(&mut self, is_selected: impl Fn(&IssueEvent) -> bool) -> VecDeque<Arc<IssueEvent>> {
+        let (removed, kept) = self.0.drain(..).partition(|event| is_selected(event));
+        self.0 = kept;
+        removed
+    }
+
     pub(super) fn list(&self) -> Vec<Arc<IssueEvent>> {
         self.0.iter().cloned().collect()
     }

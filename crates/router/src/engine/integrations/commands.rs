@@ -131,6 +131,7 @@ impl Integrations {
             return self.add_new(integration, save, latest).await;
         }
         let mut effects = Effects::default();
+        let has_closed_alerts = before.closes.is_some();
         if before.batch.is_some()
             && integration.has_batch_lane()
             && integration.subscription().has_lost_clusters(before.integration.subscription())
@@ -155,6 +156,9 @@ impl Integrations {
             effects.add_pipeline(state.pipeline.close_dropped_groups(&state.alerts, &mut self.random, now));
             state.pipeline.configure(&state.integration, latest.ledger);
         }
+        if has_closed_alerts {
+            self.offer_open(&name, latest.ledger, &mut effects);
+        }
         self.reconcile(&name, latest.ledger, &mut effects);
         Ok(effects)
     }
@@ -171,13 +175,6 @@ impl Integrations {
         Ok(effects)
     }
 
-    /// Starts no more calls of an integration. Returns it once the running ones have ended.
-    pub(in crate::engine) fn suspend(&mut self, name: &Name) -> Result<Option<Integration>, RouterError> {
-        let state = self.find(name)?;
-        state.is_suspended = true;
-        Ok((state.gate.in_flight() == 0).then(|| state.integration.clone()))
-    }
-
     /// Offers the notifications that have arrived between the start and the addition of an integration.
     pub(in crate::engine) fn offer_missed(&mut self, name: &Name, notifications: &[Arc<Event>]) {
         let Some(state) = self.all.get_mut(name) else { return };
@@ -189,12 +186,16 @@ impl Integrations {
     /// Sends all open issues to an integration as new deliveries.
     pub(in crate::engine) fn retell(&mut self, name: &Name, ledger: &Ledger) -> Result<Effects, RouterError> {
         self.find(name)?;
+        let mut effects = Effects::default();
+        self.offer_open(name, ledger, &mut effects);
+        Ok(effects)
+    }
+
+    fn offer_open(&mut self, name: &Name, ledger: &Ledger, effects: &mut Effects) {
         let open: Vec<Arc<Event>> =
             self.open_issues(ledger).map(|issue| Arc::new(Event::from(issue.clone()))).collect();
         let salt = self.random.below(u64::MAX) | 1;
-        let mut effects = Effects::default();
-        self.offer_again(name, &open, salt, ledger, &mut effects);
-        Ok(effects)
+        self.offer_again(name, &open, salt, ledger, effects);
     }
 
     /// Delivers the dead letters again whose retry was requested.
@@ -251,7 +252,7 @@ impl Integrations {
         self.offer_letters(name, letters, latest, effects);
     }
 
-    fn find(&mut self, name: &Name) -> Result<&mut IntegrationState, RouterError> {
+    pub(super) fn find(&mut self, name: &Name) -> Result<&mut IntegrationState, RouterError> {
         let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no integration `{name}`"));
         self.all.get_mut(name).ok_or_else(missing)
     }

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
-    Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
-    Retention, SeriesCount, Ticket, Unsaved,
+    Action, AlertLane, BatchLane, ClosingLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState,
+    Replayed, Retention, SeriesCount, Ticket, Unsaved,
 };
-use tidegate_event::{Name, Severity};
+use tidegate_event::{IssueKey, Name, Severity};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
 use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use super::call_sequence::{CallSequence, Sent};
 use super::links::Links;
 use super::results::Results;
+use super::tenant_text::remove_commands;
 use crate::engine::effects::Effects;
 use crate::engine::storage::{MAX_WAIT, Saves, Store, StoreFault};
 use crate::lease::LeaseWatch;
@@ -39,6 +40,8 @@ pub(crate) struct Done {
 pub(super) enum TaskResult {
     /// A call with issues and notifications, and its duration.
     Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    /// The same, of the closing lane.
+    Closes(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
     /// Calls with logs and metrics.
     Lines(CallSequence),
     /// With the position from which the chunk was read.
@@ -49,7 +52,7 @@ pub(super) enum TaskResult {
 
 impl TaskResult {
     pub(super) fn is_delivery(&self) -> bool {
-        matches!(self, Self::Alerts(..) | Self::Lines(_))
+        matches!(self, Self::Alerts(..) | Self::Closes(..) | Self::Lines(_))
     }
 }
 
@@ -72,8 +75,9 @@ pub(super) struct IntegrationState {
     /// The error of the last read.
     pub(super) read_fault: Option<StoreFault>,
     is_probing: bool,
-    /// Whether it starts no calls, because it is about to be removed.
+    /// Whether it sends only the `closes`, because it is about to be removed.
     pub(super) is_suspended: bool,
+    pub(super) closes: Option<ClosingLane>,
     /// The number of the last save of the batch lane, while it is not durable.
     batch_saved_with: Option<u64>,
     /// The most batches in the next call sequence.
@@ -112,6 +116,7 @@ impl IntegrationState {
             read_fault: None,
             is_probing: false,
             is_suspended: false,
+            closes: None,
             batch_saved_with: None,
             sequence_length: 1,
             has_accepted: false,
@@ -126,6 +131,7 @@ impl IntegrationState {
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
         self.settings = settings;
         self.is_suspended = false;
+        self.closes = None;
         self.series = SeriesCount::default();
         self.has_accepted = false;
         self.alerts.configure(&integration);
@@ -192,12 +198,16 @@ impl IntegrationState {
         }
     }
 
-    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
+    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, mut batch: Vec<Delivery>) {
+        if self.integration.subscription().tenant().is_some() {
+            batch.iter_mut().for_each(remove_commands);
+        }
+        let output = if self.is_suspended { TaskResult::Closes } else { TaskResult::Alerts };
         let sink = SinkCaller::new(&self.integration);
         self.spawn_call(tasks, async move {
             let began = Instant::now();
             let result = sink.deliver(&batch).await;
-            TaskResult::Alerts(ticket, result, began.elapsed())
+            output(ticket, result, began.elapsed())
         });
     }
 
@@ -220,6 +230,16 @@ impl IntegrationState {
         self.alerts.set_maybe_durable(saves.maybe_durable);
         loop {
             match self.alerts.next(&mut self.gate, saves.durable, unsaved, now) {
+                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
+                Next::Wait(wake) => return wake,
+            }
+        }
+    }
+
+    /// Sends the closes before its removal. Returns when more is due.
+    pub(super) fn send_closes(&mut self, tasks: &mut Tasks, links: &Links, now: DateTime<Utc>) -> Wake {
+        loop {
+            match self.closes.as_mut()?.next(&mut self.gate, now) {
                 Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
                 Next::Wait(wake) => return wake,
             }
@@ -298,6 +318,12 @@ impl IntegrationState {
                 self.has_accepted |= self.results.add(&result, duration, now) && !is_former;
                 changes = self.alerts.settle(ticket, result, gate, now);
                 self.retention.follow(&mut changes, now);
+            }
+            TaskResult::Closes(ticket, result, duration) => {
+                self.results.add(&result, duration, now);
+                if let Some(closes) = &mut self.closes {
+                    closes.settle(ticket, result, gate, now);
+                }
             }
             TaskResult::Lines(sequence) => {
                 self.sequence_length = sequence.next_length();
@@ -382,11 +408,18 @@ impl IntegrationState {
     }
 
     /// Describes the delivery problem at shutdown. Counts dropped events, and ignores edits that are not due.
-    pub(super) fn undelivered(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<String> {
+    pub(super) fn undelivered(
+        &self,
+        end: Option<Position>,
+        is_cleared: impl Fn(&IssueKey) -> bool,
+        now: DateTime<Utc>,
+    ) -> Option<String> {
         let status = self.status();
         let dropped = status.rejected + status.lost + status.given_up;
         let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_undelivered_lines(end) {
             "has events that still wait"
+        } else if self.pipeline.unsent_ends().any(is_cleared) {
+            "still shows a cleared issue, because its group waits for `group_interval`"
         } else if dropped > 0 {
             "has rejected or dropped events"
         } else {

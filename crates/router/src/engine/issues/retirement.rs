@@ -20,6 +20,12 @@ impl Issues {
         }
     }
 
+    /// Forgets a cluster whose issues are closed.
+    pub(in crate::engine) fn delete_cluster(&mut self, name: &str) {
+        self.forget(&[Resource::new().with_cluster(name)]);
+        self.ledger.delete_cluster(name);
+    }
+
     /// Closes the issues that the source of a cluster has measured, before it follows another one.
     ///
     /// Retiring the cluster would also close Prometheus alerts, and the issues of logs and machines that are still monitored.

@@ -15,7 +15,6 @@ use crate::{RouterError, RouterErrorKind};
 const SAVE_TIMEOUT: Duration = Duration::from_secs(8);
 pub(crate) const MUTES_STAY: &str = "the mutes stay as they were";
 pub(crate) const ACKNOWLEDGEMENT_STAYS: &str = "the acknowledgement stays as it was";
-pub(crate) const ALERTS_STAY: &str = "no alert was closed";
 pub(crate) const ISSUES_STAY: &str = "no issue was closed";
 // The save may have succeeded although its response is missing. The next one undoes it.
 const MAY_APPLY: &str = "it is not in effect. It may still apply if the agent restarts or a standby takes over before the next \
@@ -32,8 +31,6 @@ pub(crate) enum Requested {
     Acknowledgement(Vec<IssueEvent>),
     /// It cannot be undone, because a closed episode never continues. Its events wait for a save that succeeds.
     Close,
-    /// Only the save of the deliveries, before the alerts of an integration are closed.
-    Save,
 }
 
 /// A request that waits for its save.
@@ -57,7 +54,7 @@ impl UnsavedRequests {
     pub(super) fn mute_changes(&self) -> impl Iterator<Item = &MuteChange> {
         self.0.iter().filter_map(|request| match &request.change {
             Requested::Mute(change) => Some(change),
-            Requested::Acknowledgement(_) | Requested::Close | Requested::Save => None,
+            Requested::Acknowledgement(_) | Requested::Close => None,
         })
     }
 
@@ -76,7 +73,6 @@ impl UnsavedRequests {
             let consequence = match change {
                 Requested::Mute(_) | Requested::Acknowledgement(_) => MAY_APPLY,
                 Requested::Close => CLOSE_WAITS,
-                Requested::Save => ALERTS_STAY,
             };
             drop(reply.send(Err(not_saved(consequence, &fault.why))));
             change

@@ -1,0 +1,40 @@
+//! Closes the alerts of an integration whose issues stay open for others.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{IssueEvent, IssueState};
+
+use super::{Delivered, Outbox, Progress, Waiting};
+use crate::lane::Subject;
+
+/// It keeps the ID of such a close apart from that of the issue's next event.
+const SALT: u64 = u64::MAX;
+
+impl Outbox {
+    /// Returns an outbox with a close for each alert that the destination may have.
+    pub(in crate::lane) fn closing<'a>(&self, open: impl Iterator<Item = &'a IssueEvent>, now: DateTime<Utc>) -> Self {
+        let open: HashMap<_, _> = open.map(|issue| (issue.episode, issue)).collect();
+        let mut closes = Self::new(self.integration.clone(), &self.profile, &self.policy);
+        let alerts = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry));
+        for alert in alerts.filter(|alert| alert.key().is_some() && !alert.is_unseen()) {
+            let Some(last) = alert.outgoing().or(open.get(&alert.episode()).copied()) else { continue };
+            let close = Waiting::new(Arc::new(closed_by_hand(last, now + self.clock_offset).into()), SALT);
+            let delivered = Delivered { is_moving: false, ..alert.delivered().clone() };
+            closes.restore_episode(Subject::Issue(last.key.clone()), last.episode, delivered, Some(close), now);
+        }
+        closes
+    }
+}
+
+/// Returns the event that closes an alert after the event `last`, although its problem may persist.
+pub(crate) fn closed_by_hand(last: &IssueEvent, now: DateTime<Utc>) -> IssueEvent {
+    let mut close = IssueEvent { state: IssueState::Closed, stale: false, ..last.clone() };
+    if !last.is_closed() {
+        "Closed by hand: tidegate no longer reports this issue here. It may persist.".clone_into(&mut close.cause);
+        close.sequence = last.sequence.saturating_add(1);
+        close.at = now.max(last.at);
+    }
+    close.truncated()
+}

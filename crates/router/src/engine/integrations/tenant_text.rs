@@ -1,0 +1,22 @@
+//! Removes the operator's commands from the alerts of a tenant, who cannot run them.
+
+use std::sync::Arc;
+
+use tidegate_event::{Event, IssueEvent, Origin};
+use tidegate_sink::Delivery;
+
+const COMMANDS: [&str; 5] = ["check", "close", "explain", "status", "test"];
+
+/// Removes the sentences with a `tidegate` command from the remedy.
+pub(super) fn remove_commands(delivery: &mut Delivery) {
+    let Event::Issue(issue) = &*delivery.event else { return };
+    if (issue.key.origin() != Origin::Alert || issue.is_plain()) && has_command(&issue.remedy) {
+        let remedy: String = issue.remedy.split_inclusive(". ").filter(|sentence| !has_command(sentence)).collect();
+        delivery.event = Arc::new(IssueEvent { remedy: remedy.trim_end().into(), ..(**issue).clone() }.into());
+    }
+}
+
+fn has_command(text: &str) -> bool {
+    let mut next_words = text.split("tidegate ").skip(1).filter_map(|rest| rest.split([' ', '`', '.']).next());
+    next_words.any(|word| COMMANDS.contains(&word))
+}
