@@ -1,12 +1,9 @@
 //! Closes the issues whose input no source reads any more, such as after `metrics = false`. They would be stale for ever.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART, Variation};
-use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
-use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Trace};
+use chrono::{DateTime, Utc};
+use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
+use tidegate_detect::{Condition, Detector, Finding};
+use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
@@ -82,14 +79,17 @@ struct Limited {
     unread: Vec<IssueKey>,
 }
 
-#[deny(clippy::missing_trait_methods)]
 impl Detector for Limited {
     fn kind(&self) -> &str {
         self.detector.kind()
     }
 
-    fn inputs(&self) -> Inputs {
-        self.detector.inputs()
+    fn wrapped(&self) -> Option<&dyn Detector> {
+        Some(&self.detector)
+    }
+
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+        Some(&mut self.detector)
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
@@ -104,49 +104,5 @@ impl Detector for Limited {
             findings.push(Finding::new(key, Condition::cleared(self.extent.cause), now));
         }
         self.detector.tick(now, findings);
-    }
-
-    fn variation(&self) -> Option<Arc<dyn Variation>> {
-        self.detector.variation()
-    }
-
-    fn metric_limit(&self) -> Option<(&str, f64)> {
-        self.detector.metric_limit()
-    }
-
-    fn status(&self) -> Option<RuleStatus> {
-        self.detector.status()
-    }
-
-    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
-        self.detector.pending(cluster)
-    }
-
-    fn step_clock(&mut self, step: TimeDelta) {
-        self.detector.step_clock(step);
-    }
-
-    fn reports_silence(&self) -> bool {
-        self.detector.reports_silence()
-    }
-
-    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
-        self.detector.trace(issue)
-    }
-
-    fn blind_spot(&self) -> Option<BlindSpot> {
-        self.detector.blind_spot()
-    }
-
-    fn save_progress(&self) -> Option<String> {
-        self.detector.save_progress()
-    }
-
-    fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        self.detector.restore_progress(saved, pause);
-    }
-
-    fn forget_issue(&mut self, issue: &IssueEvent) {
-        self.detector.forget_issue(issue);
     }
 }

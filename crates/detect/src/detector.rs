@@ -38,6 +38,58 @@ use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 /// - If the problem began before its issue opens, add that time with [`IssueKey::with_began_at`].
 /// - Name your metrics and logs in [`inputs`](Self::inputs), so that the router skips the detector for all others.
 /// - Limit the memory for input that can grow.
+///
+/// # Wrap a detector
+/// To change the signals or findings of another detector, implement these five methods. All others are forwarded, including
+/// those of later versions. Also implement [`inputs`](Self::inputs) if the wrapper reads more than the wrapped detector.
+///
+/// ```
+/// # mod tidegate { pub use {chrono, tidegate_detect as detect, tidegate_event::Signal}; }
+/// use tidegate::Signal;
+/// use tidegate::chrono::{DateTime, Utc};
+/// use tidegate::detect::{Condition, Detector, Finding, Threshold};
+///
+/// struct WithRunbook<D>(D);
+///
+/// impl<D: Detector> Detector for WithRunbook<D> {
+///     fn kind(&self) -> &str {
+///         self.0.kind()
+///     }
+///
+///     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+///         // The list already has the findings of other detectors.
+///         let start = findings.len();
+///         self.0.observe(signal, findings);
+///         add_runbook(&mut findings[start..]);
+///     }
+///
+///     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+///         let start = findings.len();
+///         self.0.tick(now, findings);
+///         add_runbook(&mut findings[start..]);
+///     }
+///
+///     fn wrapped(&self) -> Option<&dyn Detector> {
+///         Some(&self.0)
+///     }
+///
+///     fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+///         Some(&mut self.0)
+///     }
+/// }
+///
+/// fn add_runbook(findings: &mut [Finding]) {
+///     for finding in findings {
+///         if let Condition::Met(details) = &mut finding.condition {
+///             details.remedy = format!("See https://wiki.example/disks. {}", details.remedy).into();
+///         }
+///     }
+/// }
+///
+/// let disk = WithRunbook(Threshold::disk_usage().build()?);
+/// assert!(disk.metric_limit().is_some());
+/// # Ok::<(), tidegate::detect::DetectError>(())
+/// ```
 pub trait Detector: Send {
     /// Returns the kind of issue, such as `disk-usage`. There can be one detector for each kind.
     fn kind(&self) -> &str;
@@ -45,7 +97,7 @@ pub trait Detector: Send {
     /// Returns the samples and log records that the detector reads; the router skips it for the others. The result must
     /// not change, because the router keeps it. Default: [all](Inputs::all).
     fn inputs(&self) -> Inputs {
-        Inputs::all()
+        self.wrapped().map_or_else(Inputs::all, Detector::inputs)
     }
 
     /// Processes a signal and adds new findings to `findings`. Signals that the detector does not use are ignored.
@@ -54,69 +106,81 @@ pub trait Detector: Send {
     /// Processes the current time and adds new findings to `findings`. Called every second.
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>);
 
-    /// Returns a metric and the limit above which the issue opens, for the charts of the status page. Default: `None`.
-    fn metric_limit(&self) -> Option<(&str, f64)> {
+    /// Returns the detector that this one [wraps](Detector#wrap-a-detector). The other optional methods then call it instead of
+    /// returning their defaults. Always implement [`wrapped_mut`](Self::wrapped_mut) too. Default: `None`.
+    fn wrapped(&self) -> Option<&dyn Detector> {
         None
     }
 
-    /// Returns how its settings differ between resources; `None` if they do not.
-    #[doc(hidden)]
-    fn variation(&self) -> Option<Arc<dyn Variation>> {
+    /// Returns the same detector as [`wrapped`](Self::wrapped).
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
         None
+    }
+
+    /// Returns a metric and the limit above which the issue opens, for the charts of the status page. Default: `None`.
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        self.wrapped()?.metric_limit()
+    }
+
+    /// Returns how its settings differ between resources; `None` if they do not.
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
+        self.wrapped()?.variation()
     }
 
     /// Returns the present values of a rule or check, for the status page and the commands. Default: `None`.
     fn status(&self) -> Option<RuleStatus> {
-        None
+        self.wrapped()?.status()
     }
 
     /// Returns the problems in the cluster of this resource that will open an issue if they last. They are part of the
     /// health report, and are never sent. Default: none.
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
-        let _ = cluster;
-        Vec::new()
+        self.wrapped().map_or_else(Vec::new, |wrapped| wrapped.pending(cluster))
     }
 
     /// Returns why the detector has no matching data, or ignores some at a limit. The router calls it every few
     /// seconds, and reports it in its log and in the [status](RuleStatus::blind_spot). Default: `None`.
     fn blind_spot(&self) -> Option<BlindSpot> {
-        None
+        self.wrapped()?.blind_spot()
     }
 
     /// Returns the recent values of an issue's first reading, if only the detector has them.
-    #[doc(hidden)]
-    fn trace(&self, _issue: &IssueEvent) -> Option<Trace> {
-        None
+    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
+        self.wrapped()?.trace(issue)
     }
 
     /// Returns the measurements that count towards an issue, such as the time above a limit, as text of any format. The
     /// router saves it every few seconds, and when it stops. Default: `None`, so counting starts again after a restart.
     fn save_progress(&self) -> Option<String> {
-        None
+        self.wrapped()?.save_progress()
     }
 
     /// Continues with saved progress after a restart, a reload or a takeover. Called at most once, after the open issues and
     /// before the first tick. `pause` is the time since the save, in which nothing was measured. The text may be from another
     /// version or other settings; ignore it then.
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        let _ = (saved, pause);
+        if let Some(wrapped) = self.wrapped_mut() {
+            wrapped.restore_progress(saved, pause);
+        }
     }
 
     /// Processes a step of the machine's clock, before the first tick with the new time.
-    #[doc(hidden)]
     fn step_clock(&mut self, step: TimeDelta) {
-        let _ = step;
+        if let Some(wrapped) = self.wrapped_mut() {
+            wrapped.step_clock(step);
+        }
     }
 
-    /// Returns whether its ticks must wait for new data after a freeze or a step of the clock.
-    #[doc(hidden)]
+    /// Returns whether its ticks must wait for new data after a freeze or a step of the clock. Default: true.
     fn reports_silence(&self) -> bool {
-        true
+        self.wrapped().is_none_or(Detector::reports_silence)
     }
 
     /// Drops the state of an issue that a person has closed, so that it opens again only if the problem is measured again.
     fn forget_issue(&mut self, issue: &IssueEvent) {
-        let _ = issue;
+        if let Some(wrapped) = self.wrapped_mut() {
+            wrapped.forget_issue(issue);
+        }
     }
 }
 
@@ -124,6 +188,14 @@ pub trait Detector: Send {
 impl<T: Detector + ?Sized> Detector for Box<T> {
     fn kind(&self) -> &str {
         (**self).kind()
+    }
+
+    fn wrapped(&self) -> Option<&dyn Detector> {
+        (**self).wrapped()
+    }
+
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+        (**self).wrapped_mut()
     }
 
     fn inputs(&self) -> Inputs {

@@ -133,3 +133,4 @@ pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
 pub use status::{BlindSpot, PendingIssue, RuleStatus, SeriesState, SeriesStatus};
 pub use threshold::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
+pub use variation::Variation;

@@ -7,20 +7,15 @@
 //! Implement [`Sink`](tidegate_sink::Sink); its page has the rules. This sink shows each issue as a card on a board. A
 //! repeated `PUT` does no harm, so it needs no receipts; [the sink overview](tidegate_sink) has an example with them.
 //!
-//! The example needs the crate `tidegate` with the feature `http`. Its test needs `tidegate-testkit` with the feature
-//! `acceptance`, and `tokio`.
+//! The example needs the crates `tidegate-sink`, `tidegate-http` and `serde_json`. Its test needs `tidegate-testkit` with the
+//! feature `acceptance`, and `tokio`.
 //!
 //! ```
-//! # mod tidegate {
-//! #     pub use {async_trait::async_trait, serde_json, tidegate_base as base, tidegate_event as event};
-//! #     pub use {tidegate_http as http, tidegate_sink as sink};
-//! # }
-//! use tidegate::async_trait;
-//! use tidegate::base::{Clock, Secret, SystemClock};
-//! use tidegate::event::{Event, EventKind, text};
-//! use tidegate::http::{Call, HttpTransport, Method, Transport, TransportError, judge, reveal};
-//! use tidegate::serde_json::json;
-//! use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+//! use serde_json::json;
+//! use tidegate_http::{Call, HttpTransport, Method, Transport, TransportError, judge, reveal};
+//! use tidegate_sink::base::{Clock, Secret, SystemClock};
+//! use tidegate_sink::event::{Event, EventKind, text};
+//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind, async_trait};
 //!
 //! #[derive(Debug)]
 //! struct BoardSink {
@@ -77,9 +72,9 @@
 //! use std::collections::HashMap;
 //! use std::sync::{Arc, Mutex};
 //!
-//! use tidegate::event::IssueEvent;
-//! use tidegate::http::{Bytes, Request, Response};
-//! use tidegate::serde_json::{Value, from_slice};
+//! use serde_json::{Value, from_slice};
+//! use tidegate_http::{Bytes, Request, Response};
+//! use tidegate_sink::event::IssueEvent;
 //! use tidegate_testkit::acceptance::{HttpMock, Mock, SinkTests};
 //! use tidegate_testkit::conformance::Shown;
 //!

@@ -1,12 +1,10 @@
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::Variation;
-use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus};
+use tidegate_detect::{Detector, Finding, Inputs, RuleStatus};
 use tidegate_event::internal::{Trace, map_times};
-use tidegate_event::{Event, IssueEvent, Resource, Signal};
+use tidegate_event::{Event, IssueEvent, Signal};
 
 use crate::cluster::Inner;
 use crate::time::Scale;
@@ -73,23 +71,22 @@ impl<D: Detector> Accelerated<D> {
     }
 }
 
-#[deny(clippy::missing_trait_methods)]
 impl<D: Detector> Detector for Accelerated<D> {
     fn kind(&self) -> &str {
         self.detector.kind()
     }
 
+    fn wrapped(&self) -> Option<&dyn Detector> {
+        Some(&self.detector)
+    }
+
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+        Some(&mut self.detector)
+    }
+
     /// Also receives the samples of other detectors, because every sample advances the simulated time.
     fn inputs(&self) -> Inputs {
         Inputs::passive().union(self.detector.inputs())
-    }
-
-    fn variation(&self) -> Option<Arc<dyn Variation>> {
-        self.detector.variation()
-    }
-
-    fn metric_limit(&self) -> Option<(&str, f64)> {
-        self.detector.metric_limit()
     }
 
     fn status(&self) -> Option<RuleStatus> {
@@ -100,37 +97,9 @@ impl<D: Detector> Detector for Accelerated<D> {
         Some(status)
     }
 
-    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
-        self.detector.pending(cluster)
-    }
-
-    fn step_clock(&mut self, step: TimeDelta) {
-        self.detector.step_clock(step);
-    }
-
-    fn reports_silence(&self) -> bool {
-        self.detector.reports_silence()
-    }
-
     /// The detector's trace has simulated times, so a chart uses the findings.
     fn trace(&self, _: &IssueEvent) -> Option<Trace> {
         None
-    }
-
-    fn blind_spot(&self) -> Option<BlindSpot> {
-        self.detector.blind_spot()
-    }
-
-    fn save_progress(&self) -> Option<String> {
-        self.detector.save_progress()
-    }
-
-    fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        self.detector.restore_progress(saved, pause);
-    }
-
-    fn forget_issue(&mut self, issue: &IssueEvent) {
-        self.detector.forget_issue(issue);
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

@@ -4,15 +4,16 @@
 //! order, retries, limits the rate, and pauses while the service is unavailable.
 //!
 //! # Write a sink
-//! Implement [`Sink`]; its page has the rules. For an HTTP API, start from the complete sink and test in `tidegate::http`
-//! (feature `http`). The examples import from the crate `tidegate`, which has this library as `tidegate::sink`.
+//! Implement [`Sink`]; its page has the rules. For an HTTP API, start from the complete sink and test in `tidegate-http`.
+//!
+//! A crate with a sink needs only `tidegate-sink`, which compiles much faster than the router. A program that depends on `tidegate`
+//! has the same items in `tidegate::sink`, and with the feature `http` in `tidegate::http`.
 //!
 //! This sink keeps one ticket for each occurrence of an issue. `Desk` is your client for a service in which nobody deletes tickets:
 //!
 //! ```
-//! # mod tidegate { pub use {async_trait::async_trait, tidegate_event::*, tidegate_sink as sink}; }
-//! use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError};
-//! use tidegate::{Event, EventKind, async_trait};
+//! use tidegate_sink::event::{Event, EventKind};
+//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError, async_trait};
 //! # #[derive(Debug)]
 //! # struct Desk;
 //! # impl Desk {
@@ -83,7 +84,7 @@
 //!
 //! # Other options
 //! - [`sink_fn`] is enough for a closure that needs no receipts, limits or probe.
-//! - `tidegate::http::Dialect` is better if one delivery needs several requests that change something.
+//! - `tidegate_http::Dialect` is better if one delivery needs several requests that change something.
 //! - The crate `tidegate-chat` is better for a chat: it formats, posts and edits the messages.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
@@ -116,3 +117,8 @@ pub use registration::{Credential, Metadata};
 pub use setup::SecretQuestion;
 pub use setup::Setup;
 pub use sink::Sink;
+
+// A sink needs no other dependency.
+#[doc(no_inline)]
+pub use async_trait::async_trait;
+pub use {tidegate_base as base, tidegate_event as event};

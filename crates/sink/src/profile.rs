@@ -168,27 +168,23 @@ impl Profile {
     }
 
     /// Declares that an account has one open alert for each ID, whichever key has created it.
-    #[doc(hidden)]
     pub fn with_shared_ids(mut self) -> Self {
         self.has_shared_ids = true;
         self
     }
 
     /// Returns whether the keys of an account [share their IDs](Self::with_shared_ids).
-    #[doc(hidden)]
     pub fn has_shared_ids(&self) -> bool {
         self.has_shared_ids
     }
 
     /// Declares that the sink can edit the messages of another destination with the same credentials.
-    #[doc(hidden)]
     pub fn with_portable_receipts(mut self) -> Self {
         self.has_portable_receipts = true;
         self
     }
 
     /// Returns whether the sink accepts [the receipts of another destination](Self::with_portable_receipts).
-    #[doc(hidden)]
     pub fn has_portable_receipts(&self) -> bool {
         self.has_portable_receipts
     }

@@ -81,7 +81,6 @@ mod source;
 #[doc(hidden)]
 pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
-#[doc(hidden)]
 pub use demand::MetricDemand;
 #[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]

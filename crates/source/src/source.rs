@@ -92,7 +92,8 @@ pub trait Source: Send + Sync {
 
     /// Like [`open`](Self::open), but the source may skip the metrics that `demand` excludes. It must still send those that the
     /// router itself reads, such as the figures on the status page.
-    #[doc(hidden)]
+    ///
+    /// Only a source with very many metrics needs it. A source that wraps another one should forward it.
     async fn open_with_demand(
         &self,
         from: Option<Cursor>,

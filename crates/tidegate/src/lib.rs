@@ -37,14 +37,21 @@
 //! }
 //! ```
 //!
-//! # Extend it
-//! | to | use | and test it with `tidegate-testkit` |
-//! |---|---|---|
-//! | report a problem that your program has found | [`Handle::raise`] and [`Handle::clear`] | `mock::MockSink` |
-//! | pass on metrics, logs or notifications that it already has | [`Handle::publish`] | `mock::MockSink` |
-//! | send alerts to another service | the trait [`Sink`]; start at [`sink`] | `acceptance::SinkTests` |
-//! | read from another system | the trait [`Source`]; start at [`source`] | `server::Server` |
-//! | find another kind of problem | the trait [`Detector`]; start at [`detect`] | `sample` |
+//! # The items that you need
+//! Most programs use only these. If there is another way to do the same job, the item's page says when that is better.
+//!
+//! | Job | Items |
+//! |---|---|
+//! | Run the router | [`Router`], [`RouterBuilder`], and the [`Handle`] that controls it |
+//! | Choose who receives what | [`Integration`] with one of the [`sinks`], [`Subscription`], [`EventKind`], [`Secret`](base::Secret) |
+//! | Monitor a cluster | [`RouterBuilder::with_source`] with one of the [`sources`], and [`all_detectors`] |
+//! | Report a problem that your program has found | [`Handle::raise`] with [`IssueKey`], [`Resource`], [`IssueDetails`] and [`Severity`] |
+//! | Pass on data that your program already has | [`Handle::publish`] with [`Sample`], [`Notification`] or another [`Event`] |
+//! | Send alerts to another service | [`Sink`]; start at [`sink`] |
+//! | Read from another system | [`Source`]; start at [`source`] |
+//! | Find another kind of problem, or wrap a detector | [`Detector`], which reads each [`Signal`]; start at [`detect`] |
+//!
+//! For tests, `tidegate-testkit` has `mock::MockSink`, `acceptance::SinkTests`, `server::Server` and the events in `sample`.
 //!
 //! `examples/service` in the repository has all of them in one axum service. `examples/platform` serves many tenants.
 //!
@@ -60,7 +67,8 @@
 //! | `source-checks` | `sources::checks`: checks of websites, ports, certificates and scheduled jobs |
 //! | `source-host` | `sources::host`: load, memory and disks of a Linux machine |
 //! | `source-kurrentdb` | `sources::kurrentdb`: cluster state and metrics of KurrentDB |
-//! | `source-kurrentdb-consumers` | the same, and the lag of catch-up subscriptions |
+//! | `source-kurrentdb-checkpoints` | the same, and the lag of catch-up subscriptions, also with your own `CheckpointStore` |
+//! | `source-kurrentdb-consumers` | the same, with checkpoints in PostgreSQL, and `[[source.consumer]]` for `config` |
 //! | `source-metrics` | `sources::metrics`: a recorder for the `metrics` crate |
 //! | `source-prometheus` | `sources::prometheus`: endpoints with Prometheus or OpenMetrics text |
 //! | `source-push` | `sources::push`: events from your own program |

@@ -6,8 +6,7 @@ use tidegate::config::Registry;
 use tidegate_agent_lib::Agent;
 
 fn main() -> ExitCode {
-    let registry = Registry::standard();
-    let registry = tidegate_example_custom_sink::register(registry);
+    let registry = Registry::standard().with_registration(tidegate_example_custom_sink::registration());
     let registry = tidegate_example_custom_detector::register(registry);
     Agent::new("custom-agent", env!("CARGO_PKG_VERSION"), registry).run()
 }

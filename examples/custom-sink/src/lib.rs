@@ -1,87 +1,88 @@
 //! A custom sink: shows each issue as a card on a team's status board, through the board's HTTP API.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-use bytes::Bytes;
-use chrono::{DateTime, Utc};
-use http::{Method, Response};
+#[cfg(feature = "registry")]
+mod registry;
+
 use serde::Deserialize;
 use serde_json::json;
-use tidegate::base::setting::{SettingError, SettingErrorKind};
-use tidegate::base::{Revealed, Secret};
-use tidegate::config::Registry;
-use tidegate::event::{Event, EventKind, text};
-use tidegate::http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, failure, judge, reveal};
-use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Registration, Setup, Sink, SinkError, SinkErrorKind};
+use tidegate_http::{Call, HttpTransport, Method, Transport, judge, reveal};
+use tidegate_sink::base::setting::{SettingError, SettingErrorKind};
+use tidegate_sink::base::{Clock, Secret, SystemClock};
+use tidegate_sink::event::{Event, EventKind, text};
+use tidegate_sink::{
+    Delivery, Outcome, Probe, Profile, Reason, Registration, Setup, Sink, SinkError, SinkErrorKind, async_trait,
+};
+
+#[cfg(feature = "registry")]
+pub use self::registry::{register, registry};
 
 /// The settings of an integration with `sink = "board"`.
-#[derive(Deserialize)]
-struct BoardConfig {
+#[derive(Debug, Deserialize)]
+pub struct BoardConfig {
     url: String,
     token: Secret,
 }
 
-/// The protocol of the board. `PUT /cards` creates a card or replaces the one with the same key.
 struct Board {
     profile: Profile,
     config: BoardConfig,
+    transport: HttpTransport,
 }
 
 impl Board {
-    /// Reads the token for each request, so that a rotated token takes effect.
-    fn token(&self) -> Result<Revealed, SinkError> {
-        reveal(&self.config.token, "the board's `token`")
-    }
-}
-
-impl Dialect for Board {
-    fn profile(&self) -> &Profile {
-        &self.profile
-    }
-
-    /// Returns the next request of a delivery, or its outcome once the board has responded.
-    fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-        let token = self.token()?;
-        if let Some(response) = responses.first() {
-            let error = judge("the board", response, &[&token], now);
-            return Ok(Step::Done(error.unwrap_or(Outcome::Accepted(None))));
-        }
+    /// Creates the card of an episode, or replaces it. A repeated request does no harm.
+    async fn put_card(&self, delivery: &Delivery) -> Result<Outcome, SinkError> {
         let Event::Issue(issue) = &*delivery.event else {
-            return Ok(Step::Done(Outcome::Rejected(Reason::new("the board shows issues only"))));
+            return Ok(Outcome::Rejected(Reason::new("the board shows issues only")));
         };
         let card = json!({
             "key": issue.episode,
             "open": !issue.is_closed(),
             "text": text::cut(&issue.cause, 2_000),
         });
-        let call = Call::new(Method::PUT, &self.config.url, "/cards").with_bearer(&token).with_json(&card);
-        Ok(Step::send(call.build()?))
+        self.send(Call::new(Method::PUT, &self.config.url, "/cards").with_json(&card)).await
+    }
+
+    /// Reads the token for each request, so that a rotated token takes effect.
+    async fn send(&self, call: Call) -> Result<Outcome, SinkError> {
+        let token = reveal(&self.config.token, "the board's `token`")?;
+        let response = self.transport.send(call.with_bearer(&token).build()?).await?;
+        Ok(judge("the board", &response, &[&token], SystemClock::new().now()).unwrap_or(Outcome::Accepted(None)))
+    }
+}
+
+#[async_trait]
+impl Sink for Board {
+    fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let mut outcomes = Vec::new();
+        for delivery in batch {
+            outcomes.push(self.put_card(delivery).await.unwrap_or_else(Outcome::Failed));
+        }
+        Ok(outcomes)
     }
 
     /// Checks the address and the token without changing the board.
-    fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
-        let token = self.token()?;
-        match responses.first() {
-            None => Ok(ProbeStep::send(Call::get(&self.config.url, "/me").with_bearer(&token).build()?)),
-            Some(response) if response.status().is_success() => {
-                Ok(ProbeStep::Done(Probe::new().with_proven("the token is valid")))
-            }
-            Some(response) => Err(failure(SinkErrorKind::Misconfigured, "the board", response, &[&token], now)),
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        match self.send(Call::get(&self.config.url, "/me")).await? {
+            Outcome::Accepted(_) => Ok(Probe::new().with_proven("the token is valid")),
+            Outcome::Failed(error) => Err(error),
+            _ => Err(SinkError::new(SinkErrorKind::Misconfigured, "the board rejects `GET /me`; check `url`")),
         }
     }
 }
 
-/// Returns the standard registry with `sink = "board"` added.
-pub fn registry() -> Registry {
-    register(Registry::standard())
-}
-
-/// Adds `sink = "board"` to a registry.
-pub fn register(registry: Registry) -> Registry {
+/// Returns `sink = "board"` for `Registry::with_registration`.
+pub fn registration() -> Registration<BoardConfig> {
     let setup = Setup::new("url = {destination}\ntoken = {secret}")
         .with_destination("URL of the board, such as https://board.example/api")
         .with_secret("Token of the board", "token", "sample");
     // The board notifies nobody, and must show every issue.
-    registry.with_registration(Registration::new("board", build).without_storm_limit().with_setup(setup))
+    Registration::new("board", build).without_storm_limit().with_setup(setup)
 }
 
 fn build(config: BoardConfig) -> Result<impl Sink, SettingError> {
@@ -92,5 +93,5 @@ fn build(config: BoardConfig) -> Result<impl Sink, SettingError> {
         .with_kinds([EventKind::Issue].into())
         .with_concurrency(4)
         .with_deduplication();
-    Ok(HttpSink::new(Board { profile, config }, transport))
+    Ok(Board { profile, config, transport })
 }

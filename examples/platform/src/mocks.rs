@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 use crate::Result;
 use crate::tenant::{Cluster, Service, Tenant};
 
+const MEMORY: u64 = 16 << 30;
 const STEP: Duration = Duration::from_millis(100);
 
 /// The accounts of one customer.
@@ -43,10 +44,13 @@ pub(crate) async fn customer(name: &str) -> (Tenant, Accounts) {
     (Tenant { name: name.to_owned(), clusters: Vec::new(), services }, accounts)
 }
 
-/// Starts three nodes, one of which has too much load.
+/// Starts three nodes, one of which is running out of memory.
 pub(crate) async fn overloaded_cluster(id: &str) -> Result<Cluster> {
     let cluster = kurrentdb::Cluster::builder().insecure().build();
-    cluster.set_load(1, 12.0);
+    cluster.set_memory(1, MEMORY / 100 * 96, MEMORY);
+    for node in [0, 2] {
+        cluster.set_memory(node, MEMORY / 2, MEMORY);
+    }
     let servers = cluster.serve().await?;
     let nodes = servers.urls();
     tokio::spawn(async move {
@@ -56,7 +60,11 @@ pub(crate) async fn overloaded_cluster(id: &str) -> Result<Cluster> {
             cluster.advance(STEP);
         }
     });
-    Ok(Cluster { id: id.to_owned(), nodes, cores: 4 })
+    Ok(Cluster { nodes, ..unprovisioned_cluster(id) })
+}
+
+pub(crate) fn unprovisioned_cluster(id: &str) -> Cluster {
+    Cluster { id: id.to_owned(), nodes: Vec::new(), cores: 4, memory_bytes: MEMORY }
 }
 
 pub(crate) async fn wait_until(condition: impl Fn() -> bool) -> Result {

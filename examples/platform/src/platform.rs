@@ -5,8 +5,8 @@ use std::path::Path;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::ControlPlaneEvent;
 use tidegate::health::HealthReport;
-use tidegate::router::{Leftover, RouterError};
-use tidegate::{Handle, Router};
+use tidegate::router::{Leftover, RouterError, RouterErrorKind};
+use tidegate::{Handle, Integration, IssueDetails, IssueKey, Resource, Router, Severity};
 use tokio::task::JoinHandle;
 
 use crate::Result;
@@ -19,9 +19,11 @@ pub(crate) struct Platform {
 
 impl Platform {
     /// Starts the router. The tenants continue with their open alerts and queues.
-    pub(crate) async fn start(state: &Path, tenants: &[&Tenant]) -> Result<Self> {
-        let router =
-            Router::builder().with_state_dir(state).await?.with_detectors(tidegate::all_detectors()).build()?;
+    ///
+    /// The `operator` integration has no tenant scope, so it also receives the failures of the router and of all integrations.
+    pub(crate) async fn start(state: &Path, operator: Integration, tenants: &[&Tenant]) -> Result<Self> {
+        let router = Router::builder().with_state_dir(state).await?.with_detectors(tidegate::all_detectors());
+        let router = router.with_integration(operator).build()?;
         let platform = Self { router: router.handle(), running: tokio::spawn(router.run()) };
         for tenant in tenants {
             platform.add_tenant(tenant).await?;
@@ -31,9 +33,7 @@ impl Platform {
     }
 
     pub(crate) async fn add_tenant(&self, tenant: &Tenant) -> Result {
-        for integration in tenant.integrations()? {
-            self.router.add(integration).await?;
-        }
+        self.update_integrations(tenant).await?;
         for cluster in &tenant.clusters {
             self.monitor(cluster).await?;
         }
@@ -41,14 +41,21 @@ impl Platform {
     }
 
     pub(crate) async fn remove_tenant(&self, tenant: Tenant) -> Result {
-        for integration in tenant.integrations()? {
-            // The alerts cannot close if the tenant has revoked its key.
-            if self.router.close_and_remove(integration.name().clone()).await.is_err() {
-                self.router.remove(integration.name().clone()).await?;
-            }
+        for cluster in &tenant.clusters {
+            self.router.delete_cluster(&*cluster.id).await?;
         }
-        for cluster in tenant.clusters.into_iter().filter(Cluster::is_provisioned) {
-            self.router.remove_source(cluster.id).await?;
+        for name in tenant.services.iter().map(|service| tenant.integration_name(service)) {
+            match self.router.close_and_remove(&*name).await {
+                // The tenant has revoked its key, or its service has failed for 90 s.
+                Err(error) if error.kind() == RouterErrorKind::AlertsOpen => {
+                    eprintln!("{error}");
+                    self.router.remove(&*name).await?;
+                }
+                // Its settings were invalid.
+                Err(error) if error.kind() == RouterErrorKind::NotFound => {}
+                result => result?,
+            }
+            self.router.clear(invalid_setting(&name), "The tenant has left.").await?;
         }
         Ok(())
     }
@@ -56,7 +63,7 @@ impl Platform {
     pub(crate) async fn add_cluster(&self, tenant: &mut Tenant, cluster: Cluster) -> Result {
         tenant.clusters.push(cluster);
         // The scope comes first, so that the tenant also gets the first metrics.
-        self.update_scope(tenant).await?;
+        self.update_integrations(tenant).await?;
         self.monitor(&tenant.clusters[tenant.clusters.len() - 1]).await
     }
 
@@ -67,26 +74,50 @@ impl Platform {
         self.add_cluster(tenant, cluster).await
     }
 
-    /// Stops monitoring a cluster, which closes its alerts.
+    /// Closes the alerts of a cluster, and frees its name.
     pub(crate) async fn remove_cluster(&self, tenant: &mut Tenant, id: &str) -> Result {
-        if tenant.clusters.iter().any(|cluster| cluster.id == id && cluster.is_provisioned()) {
-            self.router.remove_source(id).await?;
-        }
+        self.router.delete_cluster(id).await?;
         tenant.clusters.retain(|cluster| cluster.id != id);
-        self.update_scope(tenant).await
+        self.update_integrations(tenant).await
     }
 
     async fn monitor(&self, cluster: &Cluster) -> Result {
-        if cluster.is_provisioned() {
+        if !cluster.is_provisioned() {
+            return Ok(());
+        }
+        let add = async {
             let source = cluster.source()?;
-            self.router.add_source(source.clone(), source.resources()).await?;
+            Ok(self.router.add_source(source.clone(), source.resources()).await?)
+        };
+        let issue = IssueKey::new("not-monitored", Resource::new().with_cluster(&*cluster.id));
+        self.report(issue, format!("Cluster {} is not monitored", cluster.id), add.await).await
+    }
+
+    /// Adds the integrations of a tenant, or gives them its present clusters.
+    async fn update_integrations(&self, tenant: &Tenant) -> Result {
+        for service in &tenant.services {
+            let update = async {
+                let integration = tenant.integration(service)?;
+                match self.router.replace(integration.clone()).await {
+                    Err(error) if error.kind() == RouterErrorKind::NotFound => Ok(self.router.add(integration).await?),
+                    result => Ok(result?),
+                }
+            };
+            let name = tenant.integration_name(service);
+            self.report(invalid_setting(&name), format!("Integration {name} cannot be configured"), update.await)
+                .await?;
         }
         Ok(())
     }
 
-    async fn update_scope(&self, tenant: &Tenant) -> Result {
-        for integration in tenant.integrations()? {
-            self.router.replace(integration).await?;
+    /// Turns an error into an issue, so that one invalid setting stops nothing else.
+    async fn report(&self, issue: IssueKey, summary: String, result: Result) -> Result {
+        match result {
+            Ok(()) => self.router.clear(issue, "The settings are valid.").await?,
+            Err(error) => {
+                let details = IssueDetails::new(Severity::Error, summary).with_cause(error.to_string());
+                self.router.raise(issue, details).await?;
+            }
         }
         Ok(())
     }
@@ -104,4 +135,8 @@ impl Platform {
         self.router.stop();
         Ok(self.running.await??.into_result()?)
     }
+}
+
+fn invalid_setting(integration: &str) -> IssueKey {
+    IssueKey::new("invalid-setting", Resource::new().with_part(integration))
 }

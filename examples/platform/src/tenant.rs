@@ -23,6 +23,8 @@ pub(crate) struct Cluster {
     /// Empty until it is provisioned.
     pub(crate) nodes: Vec<String>,
     pub(crate) cores: u32,
+    /// The memory of each node. KurrentDB does not report it, and `memory-usage` needs it.
+    pub(crate) memory_bytes: u64,
 }
 
 pub(crate) enum Service {
@@ -32,26 +34,31 @@ pub(crate) enum Service {
 }
 
 impl Tenant {
-    pub(crate) fn integrations(&self) -> Result<Vec<Integration>> {
-        self.services.iter().map(|service| self.integration(service)).collect()
+    pub(crate) fn integration_name(&self, service: &Service) -> String {
+        let suffix = match service {
+            Service::Slack { .. } => "slack",
+            Service::Opsgenie { .. } => "opsgenie",
+            Service::CloudWatch { .. } => "cloudwatch",
+        };
+        format!("{}.{suffix}", self.name)
     }
 
-    fn integration(&self, service: &Service) -> Result<Integration> {
-        let name = |suffix| format!("{}.{suffix}", self.name);
+    pub(crate) fn integration(&self, service: &Service) -> Result<Integration> {
+        let name = self.integration_name(service);
         Ok(match service {
             Service::Slack { url, channel, token } => {
                 let sink = SlackSink::builder().with_endpoint(url).with_channel(channel).with_token(token.clone());
-                Integration::new(name("slack"), sink.build()?, self.scope([EventKind::Issue, EventKind::Notification]))
+                Integration::new(name, sink.build()?, self.scope([EventKind::Issue, EventKind::Notification]))
             }
             Service::Opsgenie { url, key } => {
                 let sink = OpsgenieSink::builder().with_endpoint(url).with_api_key(key.clone());
-                Integration::new(name("opsgenie"), sink.build()?, self.scope([EventKind::Issue]))
+                Integration::new(name, sink.build()?, self.scope([EventKind::Issue]))
             }
             Service::CloudWatch { url, key_id, key } => {
                 let aws = AwsConnection::builder().with_region("eu-west-1").with_endpoint(url);
                 let sink = CloudWatchMetrics::builder(aws.with_keys(key_id.clone(), key.clone()).build()?);
                 let metrics = self.scope([EventKind::Metric]).with_metrics(MetricSelection::new(["essential"]));
-                Integration::new(name("cloudwatch"), sink.build()?, metrics)
+                Integration::new(name, sink.build()?, metrics)
             }
         })
     }
@@ -69,6 +76,7 @@ impl Cluster {
 
     pub(crate) fn source(&self) -> Result<KurrentDb> {
         let source = KurrentDb::builder(&*self.id).with_name(&self.id).with_nodes(&self.nodes);
-        Ok(source.with_expected_nodes(self.nodes.len().try_into()?).with_physical_cores(self.cores).build()?)
+        let source = source.with_physical_cores(self.cores).with_physical_memory(self.memory_bytes);
+        Ok(source.with_expected_nodes(self.nodes.len().try_into()?).build()?)
     }
 }

@@ -9,6 +9,11 @@ fn each_tenant_gets_only_its_own_events() {
     assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
     let (before, after) = text.split_once("acme leaves").expect("the last step");
     assert!(before.contains("Cluster instances failed to provision"), "{text}");
+    assert!(before.contains("operator: Open: Integration crux.opsgenie cannot be configured"), "{text}");
+    assert!(
+        before.lines().any(|line| line.contains("acme, Opsgenie") && line.to_lowercase().contains("memory")),
+        "{text}"
+    );
     for (tenant, other, clusters) in [("acme", "bolt", 1), ("bolt", "acme", 2)] {
         let count = |part: &str, start: &str| part.matches(&format!("{tenant}, {start}")).count();
         let counts = [

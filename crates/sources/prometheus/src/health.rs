@@ -1,16 +1,9 @@
 //! The samples about the requests to a target, and the detectors that read them.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON, Variation};
-use tidegate_detect::{
-    BlindSpot, Detector, Figures, Finding, Inputs, Measure, PendingIssue, Rule, RuleStatus, Threshold,
-    ThresholdBuilder, Wording,
-};
-use tidegate_event::internal::Trace;
-use tidegate_event::{Event, IssueEvent, Labels, Resource, Sample, SampleKind, Severity, Signal, text};
+use chrono::{DateTime, Utc};
+use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON};
+use tidegate_detect::{Detector, Figures, Finding, Measure, Rule, Threshold, ThresholdBuilder, Wording};
+use tidegate_event::{Event, Labels, Resource, Sample, SampleKind, Severity, Signal, text};
 
 use crate::reader::Summary;
 
@@ -102,14 +95,17 @@ fn twice_in_a_row(kind: &str, names: Names) -> ThresholdBuilder {
         .with_subject("state of the target")
 }
 
-#[deny(clippy::missing_trait_methods)]
 impl Detector for TargetDetector {
     fn kind(&self) -> &str {
         self.0.kind()
     }
 
-    fn inputs(&self) -> Inputs {
-        self.0.inputs()
+    fn wrapped(&self) -> Option<&dyn Detector> {
+        Some(&self.0)
+    }
+
+    fn wrapped_mut(&mut self) -> Option<&mut dyn Detector> {
+        Some(&mut self.0)
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
@@ -130,48 +126,8 @@ impl Detector for TargetDetector {
     }
 
     /// Returns `None`: the metric is a flag and has no chart.
-    fn variation(&self) -> Option<Arc<dyn Variation>> {
-        self.0.variation()
-    }
-
     fn metric_limit(&self) -> Option<(&str, f64)> {
         None
-    }
-
-    fn status(&self) -> Option<RuleStatus> {
-        self.0.status()
-    }
-
-    fn step_clock(&mut self, step: TimeDelta) {
-        self.0.step_clock(step);
-    }
-
-    fn reports_silence(&self) -> bool {
-        self.0.reports_silence()
-    }
-
-    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
-        self.0.pending(cluster)
-    }
-
-    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
-        self.0.trace(issue)
-    }
-
-    fn blind_spot(&self) -> Option<BlindSpot> {
-        self.0.blind_spot()
-    }
-
-    fn save_progress(&self) -> Option<String> {
-        self.0.save_progress()
-    }
-
-    fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        self.0.restore_progress(saved, pause);
-    }
-
-    fn forget_issue(&mut self, issue: &IssueEvent) {
-        self.0.forget_issue(issue);
     }
 }
 

@@ -18,6 +18,9 @@ use crate::grpc::{Connection, Read, Record};
 
 /// A custom location of a checkpoint, such as Redis or a file.
 ///
+/// It needs the feature `source-kurrentdb-checkpoints` of `tidegate`, or `consumers` of this crate. Pass the consumer to
+/// [`with_consumer`](crate::KurrentDbBuilder::with_consumer). The detector `ConsumerLagging` opens its issues.
+///
 /// ```
 /// use std::error::Error;
 /// use std::sync::atomic::{AtomicU64, Ordering};
