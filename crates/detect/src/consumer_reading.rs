@@ -26,7 +26,7 @@ pub enum ConsumerReading {
     Subscription(SubscriptionReading),
 }
 
-/// A value for people. `None` means that the server has reported it as unknown.
+/// A value for the status page and the metrics. `None` means that the server has reported it as unknown.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum ConsumerFigure {
     /// 1 while a projection runs, otherwise 0.

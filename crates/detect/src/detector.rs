@@ -43,6 +43,9 @@ use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 /// To change the signals or findings of another detector, implement these five methods. All others are forwarded, including
 /// those of later versions. Also implement [`inputs`](Self::inputs) if the wrapper reads more than the wrapped detector.
 ///
+/// A router has one detector for each kind, so leave the original out:
+/// `all_detectors().into_iter().filter(|detector| detector.kind() != "disk-usage")`.
+///
 /// ```
 /// # mod tidegate { pub use {chrono, tidegate_detect as detect, tidegate_event::Signal}; }
 /// use tidegate::Signal;

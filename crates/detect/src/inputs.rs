@@ -20,6 +20,11 @@ pub struct Inputs {
     is_passive: bool,
 }
 
+/// Returns the names that were added with `with_marker`.
+pub fn markers(inputs: &Inputs) -> impl Iterator<Item = &'static str> {
+    inputs.markers.iter().copied()
+}
+
 impl Inputs {
     /// Selects all samples and log records.
     pub fn all() -> Self {

@@ -13,6 +13,7 @@ pub use crate::consumer_reading::{
 };
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::essentials::Essentials;
+pub use crate::inputs::markers;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::payloads::{Advice, Deployment, Restarts};
 pub use crate::lagging::{LagIncident, LagNote};

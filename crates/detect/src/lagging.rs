@@ -87,7 +87,11 @@ impl ConsumerLaggingBuilder {
                 return Some(waiting_to_close(key(), &alert::resolution(former, &reading), sample.at));
             }
             Verdict::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
-            Verdict::Pending(problem) if is_open && (former == Some(problem) || consumer.state.is_settling) => problem,
+            Verdict::Pending(problem) if is_open && former == Some(problem) => problem,
+            // The lag is too high again, but one reading does not show that the consumer has stopped.
+            Verdict::Pending(Problem::Stopped | Problem::FallingBehind) if is_open && consumer.state.is_settling => {
+                Problem::FallingBehind
+            }
             Verdict::Pending(problem) => {
                 consumer.state.pending = Some((problem, reading));
                 return None;

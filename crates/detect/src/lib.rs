@@ -47,10 +47,9 @@
 //! # Standard detectors
 //! [`standard`] returns the standard detectors:
 //! - [`Threshold`]s, such as [core load](Threshold::core_load), [disk usage](Threshold::disk_usage) and [memory
-//!   usage](Threshold::memory_usage), with separate limits for opening and closing. [`Ratios`] exports these three values
-//!   as metrics.
+//!   usage](Threshold::memory_usage), with separate limits for opening and closing.
 //! - [`ClusterConsensus`], [`ReplicationLag`], [`DiskFullSoon`], [`Stalled`], [`UnstableLeadership`], [`ClientLeak`],
-//!   [`EventsLost`], [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
+//!   [`ConsumerLagging`], [`EventsLost`], [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
 //!
 //! Two more read the logs of KurrentDB: [`ScavengeFailed`] and [`NodeFatal`].
 //!

@@ -59,7 +59,7 @@ impl NotMeasured {
             loss.advance(times);
             loss.clear_unknown();
             (loss.is_open() || loss.state.0.extend(times.at, span))
-                .then(|| loss.open(loss.state.0.since().unwrap_or(times.at)))
+                .then(|| loss.open(loss.state.0.began_at().unwrap_or(times.at)))
         })?;
         Some(Condition::Met(details(resource, lost, self.nodes.severity.min(Severity::Warning))))
     }

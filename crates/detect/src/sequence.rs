@@ -43,6 +43,9 @@ pub struct Span {
 pub struct Sequence {
     since: i64,
     count: u32,
+    /// The seconds without measurements by which `since` was moved.
+    #[serde(default)]
+    skipped: u32,
 }
 
 impl Sequence {
@@ -50,6 +53,7 @@ impl Sequence {
     pub fn extend(&mut self, at: i64, span: Span) -> bool {
         if self.count == 0 {
             self.since = at;
+            self.skipped = 0;
         }
         self.count = self.count.saturating_add(1);
         self.count >= span.count && at - self.since >= span.milliseconds
@@ -58,6 +62,7 @@ impl Sequence {
     /// Leaves out a time without measurements, in milliseconds.
     pub fn skip(&mut self, pause: i64) {
         self.since += pause;
+        self.skipped = self.skipped.saturating_add(u32::try_from(pause / 1_000).unwrap_or(0));
     }
 
     /// Ends the sequence.
@@ -71,6 +76,11 @@ impl Sequence {
     }
 
     /// Returns the time of the first measurement, if there is one.
+    pub fn began_at(&self) -> Option<i64> {
+        Some(self.since()? - i64::from(self.skipped) * 1_000)
+    }
+
+    /// Returns that time plus the skipped pauses.
     pub fn since(&self) -> Option<i64> {
         (self.count > 0).then_some(self.since)
     }

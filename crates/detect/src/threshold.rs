@@ -156,7 +156,7 @@ impl Threshold {
             let age = match series.state.details().restarts {
                 Some(restarts) => to_ms(restarts.since_first),
                 None if self.refinements.is_age => Duration::try_from_secs_f64(value).map_or(0, to_ms),
-                None => 0,
+                None => series.state.history.as_ref().and_then(|it| it.above_zero_since).map_or(0, |since| at - since),
             };
             Some((series.measure(&self.rules, quotient, at, at - age), quotient))
         });
@@ -201,7 +201,7 @@ impl Threshold {
         let has_stayed_up = restarts.is_some_and(|restarts| restarts.have_ended);
         let note = match verdict {
             Verdict::Cleared => self.close.closed(&limit, "samples"),
-            _ if has_stayed_up => " The node has stayed up since the last one.".to_owned(),
+            _ if has_stayed_up => " The node has stayed up since its last start.".to_owned(),
             _ if figures.value > figures.open => self.began(resource),
             _ => self.close.closes(&limit, "samples"),
         };

@@ -62,7 +62,11 @@ pub(crate) enum Request {
     /// Starts no more deliveries. The response is whether the running ones have ended.
     Pause(oneshot::Sender<bool>),
     /// Starts to close the alerts of an integration, unless it does so already.
-    CloseAlerts(Name, oneshot::Sender<Result<Closing, RouterError>>),
+    CloseAlerts {
+        integration: Name,
+        retries_now: bool,
+        reply: oneshot::Sender<Result<Closing, RouterError>>,
+    },
     DeleteCluster(Name, oneshot::Sender<Result<(), RouterError>>),
 }
 
@@ -178,7 +182,7 @@ impl Handle {
     /// Requests a clean shutdown and returns immediately. [`Router::run`](crate::Router::run) returns when it is
     /// complete. The issues that the program has [cleared](Self::clear) close first, even if they had opened again within an hour.
     ///
-    /// Without a state folder, no later run can finish the work. So the router closes the issues that only stay open in case
+    /// Without a state directory, no later run can finish the work. So the router closes the issues that only stay open in case
     /// they return, and ends `group_wait` and `group_interval`. A problem that still exists is sent even if it has just
     /// begun, and its alert stays open. An issue that waits for `escalate_after` counts as [undelivered](crate::Leftover::into_result).
     pub fn stop(&self) {

@@ -50,7 +50,7 @@ const SWEEP: TimeDelta = TimeDelta::minutes(1);
 #[derive(Debug, Clone, Default)]
 pub struct Readings {
     state: Arc<Mutex<State>>,
-    /// They are here because a reload passes the readings to the next router.
+    /// The log lines are here because a reload passes the readings to the next router.
     lines: Arc<Mutex<RecentLines>>,
 }
 

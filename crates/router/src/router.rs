@@ -123,7 +123,7 @@ impl Default for RouterBuilder {
 impl RouterBuilder {
     /// Adds a source. Use this method unless one of these cases applies:
     ///
-    /// - The source polls named clusters or nodes, which a later start may omit: [`with_polled_source`](Self::with_polled_source).
+    /// - The source polls named clusters or nodes, which you may delete or omit later: [`with_polled_source`](Self::with_polled_source).
     /// - The same, but it must keep reading while they are retired, like a log: [`with_source_watching`](Self::with_source_watching).
     /// - The router runs already: [`Handle::add_source`].
     pub fn with_source(self, source: impl Source + 'static) -> Self {

@@ -95,6 +95,8 @@ struct Context<'a> {
     acknowledgement: String,
     guide: String,
     opened_at: String,
+    began_at: String,
+    last_seen_at: String,
     readings: Vec<ReadingContext<'a>>,
 }
 
@@ -131,6 +133,8 @@ impl<'a> Context<'a> {
             acknowledgement: issue.acknowledgement().map(ToString::to_string).unwrap_or_default(),
             guide: issue.guide_url().or_else(|| issue.guide_command()).unwrap_or_default(),
             opened_at: issue.opened_at.to_rfc3339(),
+            began_at: issue.began_at().to_rfc3339(),
+            last_seen_at: issue.last_seen_at().unwrap_or(issue.at).to_rfc3339(),
             readings: issue.evidence.iter().map(reading).collect(),
         }
     }

@@ -28,6 +28,7 @@
 //! | `acknowledgement` | such as `Acknowledged by anna: restarting the node`; empty while there is none |
 //! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
+//! | `began_at`, `last_seen_at` | when the problem was first and last measured |
 //! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty, and undefined for `default`, `in` and `is defined`. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
 //! | `firing_labels` | the labels that the open alerts share; the same as `labels` if none is open, or `alerts` lists only some |
 //! | `group_labels` | the values of `group_by`; empty for a single issue |

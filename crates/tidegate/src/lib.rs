@@ -43,8 +43,8 @@
 //! | Job | Items |
 //! |---|---|
 //! | Run the router | [`Router`], [`RouterBuilder`], and the [`Handle`] that controls it |
-//! | Choose who receives what | [`Integration`] with one of the [`sinks`], [`Subscription`], [`EventKind`], [`Secret`](base::Secret) |
-//! | Monitor a cluster | [`RouterBuilder::with_source`] with one of the [`sources`], and [`all_detectors`] |
+//! | Route events to integrations | [`Integration`] with one of the [`sinks`], [`Subscription`], [`EventKind`], [`Secret`](base::Secret) |
+//! | Monitor a cluster | [`RouterBuilder::with_polled_source`] with one of the [`sources`], and [`all_detectors`] |
 //! | Report a problem that your program has found | [`Handle::raise`] with [`IssueKey`], [`Resource`], [`IssueDetails`] and [`Severity`] |
 //! | Pass on data that your program already has | [`Handle::publish`] with [`Sample`], [`Notification`] or another [`Event`] |
 //! | Send alerts to another service | [`Sink`]; start at [`sink`] |
@@ -77,7 +77,7 @@
 //! | `sink-NAME`, such as `sink-slack` | a module of [`sinks`] |
 //! | `all-sinks` | all sinks |
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
-//! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |
+//! | `status` | `status`: the status page, and APIs for notifications and for Prometheus alerts |
 //! | `store-disk` | `store::DiskLog` and `store::DiskState`: events and state survive restarts |
 //! | `store-postgres` | `postgres`: the state in PostgreSQL, shared by several agents |
 //! | `forward` | `forward`: sends the metrics and logs of a node to a central agent |

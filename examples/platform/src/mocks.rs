@@ -48,7 +48,7 @@ pub(crate) async fn customer(name: &str) -> (Tenant, Accounts) {
 pub(crate) async fn overloaded_cluster(id: &str) -> Result<Cluster> {
     let cluster = kurrentdb::Cluster::builder().insecure().build();
     cluster.set_memory(1, MEMORY / 100 * 96, MEMORY);
-    for node in [0, 2] {
+    for node in [2, 3] {
         cluster.set_memory(node, MEMORY / 2, MEMORY);
     }
     let servers = cluster.serve().await?;

@@ -33,7 +33,11 @@ impl Platform {
     }
 
     pub(crate) async fn add_tenant(&self, tenant: &Tenant) -> Result {
-        self.update_integrations(tenant).await?;
+        for service in &tenant.services {
+            let name = tenant.integration_name(service);
+            let add = async { Ok(self.router.add(tenant.integration(service)?).await?) };
+            self.report(invalid_setting(&name), format!("Integration {name} cannot be configured"), add.await).await?;
+        }
         for cluster in &tenant.clusters {
             self.monitor(cluster).await?;
         }
@@ -63,7 +67,7 @@ impl Platform {
     pub(crate) async fn add_cluster(&self, tenant: &mut Tenant, cluster: Cluster) -> Result {
         tenant.clusters.push(cluster);
         // The scope comes first, so that the tenant also gets the first metrics.
-        self.update_integrations(tenant).await?;
+        self.update_scope(tenant).await?;
         self.monitor(&tenant.clusters[tenant.clusters.len() - 1]).await
     }
 
@@ -78,7 +82,7 @@ impl Platform {
     pub(crate) async fn remove_cluster(&self, tenant: &mut Tenant, id: &str) -> Result {
         self.router.delete_cluster(id).await?;
         tenant.clusters.retain(|cluster| cluster.id != id);
-        self.update_integrations(tenant).await
+        self.update_scope(tenant).await
     }
 
     async fn monitor(&self, cluster: &Cluster) -> Result {
@@ -93,19 +97,14 @@ impl Platform {
         self.report(issue, format!("Cluster {} is not monitored", cluster.id), add.await).await
     }
 
-    /// Adds the integrations of a tenant, or gives them its present clusters.
-    async fn update_integrations(&self, tenant: &Tenant) -> Result {
-        for service in &tenant.services {
-            let update = async {
-                let integration = tenant.integration(service)?;
-                match self.router.replace(integration.clone()).await {
-                    Err(error) if error.kind() == RouterErrorKind::NotFound => Ok(self.router.add(integration).await?),
-                    result => Ok(result?),
-                }
-            };
-            let name = tenant.integration_name(service);
-            self.report(invalid_setting(&name), format!("Integration {name} cannot be configured"), update.await)
-                .await?;
+    /// Gives the running integrations of a tenant its present clusters.
+    async fn update_scope(&self, tenant: &Tenant) -> Result {
+        for integration in self.router.integrations().await? {
+            if integration.subscription().tenant().is_some_and(|owner| **owner == *tenant.name) {
+                let clusters = tenant.clusters.iter().map(|cluster| &*cluster.id);
+                let scope = integration.subscription().clone().with_clusters(clusters);
+                self.router.replace(integration.with_subscription(scope)).await?;
+            }
         }
         Ok(())
     }

@@ -23,6 +23,12 @@ impl ClosingLane {
         Self { open_alerts: outbox.pending().count(), outbox, scope: lane.subscription.clone() }
     }
 
+    /// Sends the remaining closes now, even if the integration is paused. Its key may be valid again.
+    pub fn retry(&mut self, gate: &mut Gate, now: DateTime<Utc>) {
+        gate.end_pause();
+        self.outbox.end_backoff(now);
+    }
+
     /// Returns the next step.
     pub fn next(&mut self, gate: &mut Gate, now: DateTime<Utc>) -> Next {
         // The outbox sends an event only after a save.

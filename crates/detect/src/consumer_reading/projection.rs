@@ -3,7 +3,7 @@ use crate::kinds::metrics::{MISSED_WRITE, TRANSITION};
 
 type Field = super::Field<ProjectionReading>;
 
-/// The saved progress depends on their order and number.
+/// The saved progress depends on the order and number of these fields.
 pub(super) static FIELDS: [Field; 8] = [
     Field::new("kurrentdb.projection_events_processed_after_restart", Some("{event}"), |it| &mut it.processed),
     Field::new("kurrentdb.projection_progress", Some("1"), |it| &mut it.reported_progress)

@@ -16,7 +16,7 @@ pub(super) const PARK_REQUESTS: &str = "kurrentdb.persistent_sub_park_message_re
 
 type Field = super::Field<SubscriptionReading>;
 
-/// The saved progress depends on their order.
+/// The saved progress depends on the order of these fields.
 pub(super) static FIELDS: [Field; 15] = [
     Field::new("kurrentdb.persistent_sub_items_processed", Some("{message}"), |it| &mut it.delivered),
     Field::new("kurrentdb.persistent_sub_checkpointed_event_number", Some("1"), |it| &mut it.stream_checkpoint)

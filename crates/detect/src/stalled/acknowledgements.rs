@@ -150,7 +150,9 @@ impl Acknowledgements {
     /// Returns whether most deliveries are certain to be repetitions, such as for a consumer that rejects each message.
     fn is_repeating(&self, round: &SubscriptionRound, period: &Unacknowledged) -> bool {
         let unit = if round.current.is_of_all() { EVENT_BYTES } else { 1.0 };
-        let messages = round.backlog().map(|backlog| backlog / unit + self.replayed + period.most_in_flight);
+        // Before the first checkpoint, the whole log may be waiting.
+        let backlog = if round.current.lacks_checkpoint() { round.current.end() } else { round.backlog() };
+        let messages = backlog.map(|backlog| backlog / unit + self.replayed + period.most_in_flight);
         let is_parking =
             period.exhausted > 1.0 && period.deliveries <= attempts(round) * (period.exhausted + period.most_in_flight);
         is_parking || messages.is_some_and(|messages| self.deliveries > 2.0 * messages)

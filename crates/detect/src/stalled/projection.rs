@@ -140,7 +140,9 @@ impl Projection {
         let cause = format!("The projection has made no progress since {}", time(since));
         let severity = Severity::Warning;
         let mut evidence = round.evidence();
-        evidence.extend(round.current.backlog().map(|events| Reading::new(STALL_BACKLOG, events, "{event}")));
+        // Only its buffers are counted, so 0 does not mean that it has caught up.
+        let buffered = round.current.backlog().filter(|events| *events > 0.0);
+        evidence.extend(buffered.map(|events| Reading::new(STALL_BACKLOG, events, "{event}")));
         evidence.extend(self.hung_at.map(|position| Reading::new(HUNG_AT, position, "By")));
         if self.transition.as_deref() == Some(STOPPED_ENABLED) {
             let leader = round.leader.as_deref().unwrap_or("the leader");

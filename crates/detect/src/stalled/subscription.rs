@@ -22,6 +22,8 @@ pub(super) struct Subscription {
     has_input: bool,
     /// The first round with work and without a delivery.
     pub(super) waiting_since: Option<i64>,
+    /// The time without measurements by which that was moved.
+    skipped: i64,
     /// Whether the details have shown that no message waits, and no event has arrived since.
     is_drained: bool,
     acknowledgements: Acknowledgements,
@@ -44,6 +46,7 @@ impl Subscription {
 
     pub(super) fn skip(&mut self, pause: i64) {
         self.waiting_since = self.waiting_since.map(|since| since + pause);
+        self.skipped += pause.max(0);
         self.acknowledgements.skip(pause);
         self.backlog.skip(pause);
     }
@@ -107,6 +110,9 @@ impl Subscription {
 
         let has_work = self.has_input || round.current.has_work() || round.latest.is_deleted();
         let is_waiting = !has_moved && (has_work || (round.current.has_waiting_events() && !self.is_drained));
+        if self.waiting_since.is_none() {
+            self.skipped = 0;
+        }
         self.waiting_since = is_waiting.then(|| self.waiting_since.unwrap_or(round.at));
     }
 
@@ -134,7 +140,7 @@ impl Subscription {
         let is_long_job =
             |since: i64| allowed.is_some_and(|seconds| (round.at - since) as f64 / 1_000.0 < seconds * 0.9);
         if let Some(since) = self.waiting_since.filter(|since| has_lasted(*since) && !is_long_job(*since)) {
-            return Some((why_waiting(round), since));
+            return Some((why_waiting(round), since - self.skipped));
         }
         self.acknowledgements
             .missing_since(round)

@@ -8,7 +8,7 @@ use super::{Standard, Unit, clause, measured};
 use crate::figure::{capitalized, on};
 use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{CONNECTOR_FAILED, CONNECTOR_FAULT, INDEX_STALLED};
-use crate::threshold::limits;
+use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
 
 pub(super) const THRESHOLDS: &[Standard] = &[
@@ -46,7 +46,7 @@ impl Threshold {
     pub fn secondary_index_stalled() -> ThresholdBuilder {
         let open = Rule::consistently(300.0, Duration::from_secs(30));
         Self::builder("secondary-index-stalled", Measure::value(INDEX_STALLED, "s"), open)
-            .with_wording(StalledIndex)
+            .with_wording(StalledIndex).with_refinements(Refinements { begins_above_zero: true, ..Refinements::default() })
             .with_subject("progress of the secondary index")
             .with_remedy(format!(
                 "If the node has logged \"Error while processing event\", restart it to resume indexing. To check: {ERRORS}"

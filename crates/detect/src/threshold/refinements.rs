@@ -11,6 +11,7 @@ type Command = fn(&Target<'_>) -> String;
 const SAME_TASK: i64 = 10 * 60_000;
 
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Refinements {
     /// The metric with which a source marks the next value as harmless.
     pub(crate) exemption: Option<&'static str>,
@@ -20,6 +21,8 @@ pub(crate) struct Refinements {
     pub(crate) is_critical_only_after_growth: bool,
     /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.
     pub(crate) is_age: bool,
+    /// Whether each value above 0 shows the problem, so that the threshold only delays the issue.
+    pub(crate) begins_above_zero: bool,
     /// Whether the value counts starts, whose times the source may send.
     pub(crate) counts_starts: bool,
     /// The causes with a remedy of their own, by the start of their reason.
@@ -29,6 +32,9 @@ pub(crate) struct Refinements {
 /// The earlier values of a series that the refinements need.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct History {
+    /// The time of the first of the consecutive values above 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) above_zero_since: Option<i64>,
     /// The time of the last harmless value, in milliseconds.
     pub(super) exempt_at: Option<i64>,
     pub(super) lowest: Option<f64>,
@@ -50,6 +56,10 @@ impl Refinements {
         if self.is_critical_only_after_growth {
             let lowest = &mut history.get_or_insert_default().lowest;
             *lowest = Some(lowest.map_or(value, |lowest| lowest.min(value)));
+        }
+        if self.begins_above_zero {
+            let since = &mut history.get_or_insert_default().above_zero_since;
+            *since = (value > 0.0).then(|| since.unwrap_or(at));
         }
         if !self.is_age {
             return value;

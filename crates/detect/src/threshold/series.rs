@@ -155,7 +155,7 @@ impl Tracked<Series> {
         if !self.state.sequence.extend(at, rules.open.span) {
             return Verdict::Same;
         }
-        self.open(self.state.sequence.since().unwrap_or(at).min(began_at));
+        self.open(self.state.sequence.began_at().unwrap_or(at).min(began_at));
         self.state.sequence.end();
         self.state.details_mut().former_limit = None;
         Verdict::Met

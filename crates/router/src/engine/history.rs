@@ -83,8 +83,9 @@ impl History {
     }
 
     /// Keeps a log line for the evidence.
-    pub(super) fn add_line(&self, line: &Arc<Event>, writer: &Resource, source: &Name) {
+    pub(super) fn add_line(&mut self, line: &Arc<Event>, writer: &Resource, source: &Name) {
         self.readings.recent_lines().add(line, writer, source);
+        self.evidence.follow(source, &self.readings);
     }
 
     /// Records an update that the ledger has delayed.
@@ -112,13 +113,15 @@ impl History {
         &mut self,
         is_last: bool,
         trace: impl FnMut(&IssueEvent) -> Option<Trace>,
+        now: DateTime<Utc>,
     ) -> Vec<Change> {
-        self.evidence.save_due(is_last, &self.readings, trace, self.clock.now())
+        self.evidence.save_due(is_last, &self.readings, trace, now)
     }
 
     /// Returns the changes that save the worst states of delayed updates.
-    pub(super) fn save_worst(&mut self, is_last: bool, ledger: &Ledger) -> Vec<Change> {
-        self.recaps.save_delayed(is_last, ledger, self.clock.now())
+    pub(super) fn save_worst(&mut self, is_last: bool, ledger: &Ledger, now: DateTime<Utc>) -> Vec<Change> {
+        // After a crash, the chart must not show a worse value than the text.
+        self.recaps.save_delayed(|episode| is_last || self.evidence.saved_at(episode) == Some(now), ledger, now)
     }
 
     /// Returns the changes that save an event of an issue or a group. `standings`: those of an issue that has just closed.
@@ -210,7 +213,7 @@ impl History {
         }
     }
 
-    /// Forgets the past of a cluster, and returns the changes to save.
+    /// Deletes the history of a cluster, and returns the changes to save.
     pub(super) fn delete_cluster(&mut self, name: &str) -> Vec<Change> {
         let cluster = Resource::new().with_cluster(name);
         self.readings.remove(&cluster, &[]);

@@ -92,8 +92,12 @@ impl Engine {
                 known.distinguish(notification);
                 if !known.is_new(notification) {
                     // A late repetition must not undo a newer event of the control plane.
-                    if signals.as_slice().first() == ControlPlaneEvent::effect_of(notification).as_ref() {
-                        signals.next();
+                    if signals.as_slice().first() == ControlPlaneEvent::effect_of(notification).as_ref()
+                        && let Some(Signal::Restored { resource }) = signals.next()
+                        && self.issues.ledger().is_retired(&resource)
+                    {
+                        tracing::warn!(id = notification.id, %resource,
+                            "the notification is a repetition, so the cluster stays unmonitored; give each event its own ID");
                     }
                     continue;
                 }

@@ -11,6 +11,7 @@ mod state;
 mod tenant_text;
 
 use std::borrow::Borrow;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -364,10 +365,11 @@ impl Integrations {
         self.all.values().any(|state| state.alerts.has_issue(issue, episode)) || self.removed.needs(episode)
     }
 
-    /// Returns whether an integration has yet to close an episode, also in a group. It reads all members.
-    pub(super) fn awaits_close(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
-        self.needs(issue, episode)
-            || self.all.values().any(|state| state.pipeline.unsent_ends().any(|member| member == issue))
+    /// Returns a test whether an integration has yet to close an episode, also in a group.
+    pub(super) fn awaits_close(&self) -> impl Fn(&IssueKey, EpisodeId) -> bool {
+        let grouped =
+            LazyCell::new(|| self.all.values().flat_map(|state| state.pipeline.unsent_ends()).collect::<BTreeSet<_>>());
+        move |issue, episode| self.needs(issue, episode) || grouped.contains(issue)
     }
 
     /// Returns the position up to which an integration has read the bulk log; `None` if it is unavailable.

@@ -366,7 +366,7 @@ impl Issues {
         Effects::of_events(self.ledger.close_recovering(self.clock.now()))
     }
 
-    /// Closes those of them that the program has cleared.
+    /// Closes the recovering issues that the program has cleared.
     pub(super) fn close_cleared(&mut self) -> Effects {
         let is_raised = |key: &IssueKey| self.catalog.raised.contains(key.kind());
         Effects::of_events(self.ledger.close_recovering_if(is_raised, self.clock.now()))

@@ -330,8 +330,7 @@ impl Engine {
         self.storage.add_later(self.integrations.clean_up(now));
         self.storage.add_later(self.history.take_review());
         self.storage.add_later(self.history.expire(|issue, episode| self.integrations.needs(issue, episode), date));
-        self.storage
-            .add_later(self.history.expire_deleted(|issue, episode| self.integrations.awaits_close(issue, episode)));
+        self.storage.add_later(self.history.expire_deleted(self.integrations.awaits_close()));
         self.storage.delete_lines(self.integrations.delivered_to().filter(|_| !self.additions.needs_lines()));
         self.storage.probe_state(now);
     }
@@ -350,9 +349,10 @@ impl Engine {
     fn save_progress(&mut self, is_last: bool) {
         if !self.storage.is_state_failing() {
             self.step(|engine| engine.issues.save_progress(is_last));
-            self.storage.add_later(self.history.save_evidence(is_last, |issue| self.issues.trace(issue)));
-            self.storage.add_later(self.history.save_worst(is_last, self.issues.ledger()));
-            self.storage.add_later(self.history.take_changes(is_last, self.clocks.machine.now()));
+            let now = self.clocks.machine.now();
+            self.storage.add_later(self.history.save_evidence(is_last, |issue| self.issues.trace(issue), now));
+            self.storage.add_later(self.history.save_worst(is_last, self.issues.ledger(), now));
+            self.storage.add_later(self.history.take_changes(is_last, now));
         }
     }
 

@@ -8,6 +8,7 @@ use tidegate_event::{IssueEvent, Name};
 use tokio::sync::mpsc;
 
 use super::Engine;
+use super::effects::Effects;
 use super::integrations::NextSave;
 use super::issues::{AcknowledgementChange, Episodes};
 use super::storage::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
@@ -72,8 +73,15 @@ impl Engine {
                 self.step(|engine| engine.issues.take_findings());
             }
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
-            Request::CloseAlerts(name, reply) => {
-                drop(reply.send(self.integrations.close_alerts(&name, self.issues.ledger())));
+            Request::CloseAlerts { integration, retries_now, reply } => {
+                let mut effects = Effects::default();
+                drop(reply.send(self.integrations.close_alerts(
+                    &integration,
+                    retries_now,
+                    self.issues.ledger(),
+                    &mut effects,
+                )));
+                self.apply(effects);
             }
             Request::DeleteCluster(name, reply) => {
                 let deleted = self.delete_cluster(&name, inbox).await;

@@ -41,7 +41,7 @@ impl Handle {
     }
 
     /// Removes a source with its cursor. Closes the issues that detectors have opened for its resources, and removes their
-    /// labels, unless another source names them. The last source of a cluster also ends the effect of a failed provisioning.
+    /// labels, unless another source names them. Removing the last source restores a cluster that failed to provision.
     ///
     /// [Raised](Self::raise) issues stay open. If the cluster no longer exists, use [`delete_cluster`](Self::delete_cluster).
     ///
@@ -56,8 +56,9 @@ impl Handle {
     /// All its issues close, including raised ones. The router removes the sources that name only this cluster, and forgets its
     /// labels, mutes, readings, closed issues and retirement. It keeps the notifications, to recognise their repetitions.
     ///
-    /// [Replace](Self::replace_source) a source that it shares with other clusters first, or its issues open again. Remove the
-    /// cluster from the scope of its integrations afterwards.
+    /// Other sources keep running, and can open its issues again. So first [remove](Self::remove_source) a source that was added
+    /// without resources, as by `with_source`, and [replace](Self::replace_source) one that also monitors other clusters.
+    /// Afterwards, remove the cluster from the scope of its integrations.
     ///
     /// # Errors
     /// When the store fails or takes more than 8 s ([`RouterErrorKind::Store`]). Call it again then.

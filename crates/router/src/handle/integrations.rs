@@ -59,12 +59,14 @@ impl Handle {
     /// # Errors
     /// When there is no such integration, or a store fails. [`RouterErrorKind::AlertsOpen`] when the service refuses the
     /// credentials, rejects a close, or accepts none for 90 s. The integration then only retries its closes: call this again,
-    /// `remove` it, or `replace` it to keep it.
+    /// or `remove` it. If you keep it, a `replace` or a restart opens its alerts again.
     pub async fn close_and_remove(&self, name: impl Into<Name> + Send) -> Result<(), RouterError> {
         let name = name.into();
         let (mut open_alerts, mut progress_at) = (None, Instant::now());
         loop {
-            let closing = self.ask(|reply| Request::CloseAlerts(name.clone(), reply)).await??;
+            let retries_now = open_alerts.is_none();
+            let closing =
+                self.ask(|reply| Request::CloseAlerts { integration: name.clone(), retries_now, reply }).await??;
             if closing.open_alerts == Some(0) {
                 return self.remove(name).await;
             }

@@ -17,6 +17,9 @@ impl Handle {
     /// sent and saved within 5 minutes, a lower severity after 10 minutes. On a [retired](Self::retire) resource, no issue
     /// opens.
     ///
+    /// If the key has [labels](IssueKey::with_labels), only routes also see `severity`, `cluster` and the other usual ones. Mute
+    /// such an issue by its resource. `group_by` sees only the key's labels, and `new_issues_per_minute` does not apply.
+    ///
     /// While the store fails, this call waits, but a new issue is sent after 10 s.
     ///
     /// # Errors

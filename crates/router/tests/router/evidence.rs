@@ -79,3 +79,13 @@ async fn rule_on_a_log_has_only_the_lines_of_its_source() {
         assert_eq!(saved_lines(&router).await, ["no response", "payment failed", "retrying"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn line_after_the_trigger_outlasts_a_stack_trace() {
+    let world = World::new();
+    let router = run(world.router().with_detector(Payments)).await;
+    let frames = ('g'..='k').flat_map(|first| ('g'..='z').map(move |second| format!("at {first}{second}")));
+    let texts = ["payment failed", "caused by: TLS"].map(str::to_owned).into_iter().chain(frames);
+    router.handle.publish(texts.map(|text| world.line(&text))).await.expect("the router runs");
+    assert_eq!(saved_lines(&router).await[..2], ["payment failed", "caused by: TLS"]);
+}

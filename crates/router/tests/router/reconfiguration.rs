@@ -104,7 +104,6 @@ async fn removal_fails_in_bounded_time_and_closes_each_alert_once() {
         assert_eq!(router.handle.close_and_remove("ops").await.expect_err("down").kind(), RouterErrorKind::AlertsOpen);
         assert_eq!((world.now() - start).num_seconds(), seconds);
         ops.always(Response::Accept);
-        wait(60).await;
         router.handle.close_and_remove("ops").await.expect("accepted");
         assert_eq!(ops.accepted(), ["level a open", "level b open", "level a closed", "level b closed"]);
     }
@@ -112,15 +111,24 @@ async fn removal_fails_in_bounded_time_and_closes_each_alert_once() {
 
 #[tokio::test(start_paused = true)]
 async fn integration_that_stays_after_a_failed_removal_gets_its_alerts_again() {
-    let (world, ops) = (World::new(), MockSink::new("ops"));
-    let router = run(world.router().with_integration(integration("ops", &ops))).await;
-    router.handle.publish(["a", "b"].map(|node| world.level(node, 0.9))).await.expect("saved");
-    wait(1).await;
-    ops.next([Response::Accept, Response::Fail(SinkErrorKind::Unauthorized)]);
-    router.handle.close_and_remove("ops").await.expect_err("revoked");
-    router.handle.replace(integration("ops", &ops)).await.expect("it exists");
-    wait(1).await;
-    assert_eq!(ops.accepted()[2..], ["level a closed", "level a open", "level b open"]);
+    for restarts in [false, true] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router().with_integration(integration("ops", &ops))).await;
+        router.handle.publish(["a", "b"].map(|node| world.level(node, 0.9))).await.expect("saved");
+        wait(1).await;
+        ops.next([Response::Accept, Response::Fail(SinkErrorKind::Unauthorized)]);
+        router.handle.close_and_remove("ops").await.expect_err("revoked");
+        if restarts {
+            router.crash().await;
+            run(world.router().with_integration(integration("ops", &ops))).await;
+        } else {
+            router.handle.replace(integration("ops", &ops)).await.expect("it exists");
+        }
+        wait(1).await;
+        let mut later = ops.accepted().split_off(2);
+        later[1..].sort();
+        assert_eq!(later, ["level a closed", "level a open", "level b open"]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -272,7 +272,7 @@ impl Series {
         if !is_met {
             self.sequence.end();
         } else if self.sequence.extend(at, limit.span()) {
-            let began = std::mem::take(&mut self.sequence).since().unwrap_or(at);
+            let began = std::mem::take(&mut self.sequence).began_at().unwrap_or(at);
             if self.issue.take().is_some() {
                 return findings.push(settings.cleared(self, value, at));
             }

@@ -15,6 +15,7 @@
 mod alerts;
 #[path = "../shared/console.rs"]
 mod console;
+mod evidence;
 mod expected;
 mod incident;
 mod ok_to_stop;

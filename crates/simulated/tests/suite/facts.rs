@@ -49,7 +49,8 @@ const TRUTHS: &[Truth] = &[
     truth("cluster-unavailable", 150, 270, None),
     occurrences("unstable-leadership", 60, 240, Some(3.0)),
     Truth { proof: 4 * 70, ..truth("node-restarting", 60, 200, Some(3.0)) },
-    occurrences("log-truncation", 30, 120, None),
+    // The node logs the problem once. Its next start only completes the truncation.
+    occurrences("log-truncation", 30, 30, None),
     Truth { ended: None, ..truth("events-lost", 100, 0, None) },
     // A single pause is no problem.
     truth("gc-pause", 60, 90, Some(1.4)),
@@ -76,7 +77,8 @@ const TRUTHS: &[Truth] = &[
     Truth { precision: 75, ..truth("connector-failed", 60, 240, None) },
     // The node retries once a minute.
     Truth { precision: 60, ..truth("archive-failing", 30, 480, None) },
-    truth("secondary-index-stalled", 30, 540, Some(510.0)),
+    // The source reports a stall after the gap has grown in four scrapes.
+    Truth { precision: POLL + 4 * 15, ..truth("secondary-index-stalled", 30, 540, Some(510.0)) },
     truth("auto-scavenge-failed", 60, 240, None),
     truth("consumer-lagging", 30, 450, Some(420.0)),
 ];
@@ -142,9 +144,18 @@ fn errors(truth: Truth, last: &IssueEvent, paged_at: Option<i64>) -> Vec<String>
 #[tokio::test(start_paused = true)]
 #[ignore = "a long simulation: run it with --ignored"]
 async fn each_kind_has_true_times_and_values() {
-    let mut wrong = Vec::new();
     // These two only combine other kinds.
-    for scenario in Scenario::all().filter(|scenario| !["overview", "issue-digest"].contains(&scenario.name())) {
+    check(|name| !["overview", "issue-digest"].contains(&name)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn crash_loop_has_true_times_and_does_not_page_after_its_end() {
+    check(|name| name == "node-restarting").await;
+}
+
+async fn check(is_selected: impl Fn(&str) -> bool) {
+    let mut wrong = Vec::new();
+    for scenario in Scenario::all().filter(|scenario| is_selected(scenario.name())) {
         let truth =
             TRUTHS.iter().find(|truth| truth.kind == scenario.name()).expect("each scenario needs a row in TRUTHS");
         let (last, paged_at) = play(scenario).await;

@@ -116,6 +116,10 @@ impl CheckDetector {
             self.state = SeriesState::Pending;
             return None;
         }
+        if is_overdue && !matches!(last.report, Report::Failure(_)) {
+            let late = self.clock.system_time() - last.at - self.period?;
+            self.attempts.failing_since = Some(now - late);
+        }
         let finding = (is_new || is_overdue).then(|| self.finding(outcome, now));
         if !has_reported && self.state == SeriesState::Ok {
             self.state = SeriesState::Unknown;

@@ -61,7 +61,8 @@
 //!   hour. It is missing if the node has no license, or one without a date.
 //!
 //! # Consumers
-//! With the feature `consumers`, `with_consumer` of the builder adds a catch-up subscription. The source reads its checkpoint and
+//! With the feature `consumers` (`source-kurrentdb-checkpoints` in `tidegate`),
+//! `with_consumer` of the builder adds a catch-up subscription. The source reads its checkpoint and
 //! the next event over gRPC, and sends the sample `kurrentdb.consumer_lag_seconds`.
 //!
 //! # Limits

@@ -9,7 +9,7 @@ use tidegate_event::{IssueEvent, IssueState};
 use super::{Delivered, Outbox, Progress, Waiting};
 use crate::lane::Subject;
 
-/// It keeps the ID of such a close apart from that of the issue's next event.
+/// The salt that gives these closes distinct delivery IDs.
 const SALT: u64 = u64::MAX;
 
 impl Outbox {

@@ -19,6 +19,8 @@ use crate::Readings;
 const MAX_BYTES: usize = 16 << 20;
 /// The most open issues with evidence.
 const MAX_RECORDINGS: usize = 1_000;
+/// The lines after the one that opens an issue that are collected at once. A stack trace can displace them before the next save.
+const FOLLOWING_LINES: usize = 20;
 const SAVES_PER_TICK: usize = 10;
 
 #[derive(Default)]
@@ -27,6 +29,8 @@ pub(super) struct Recorder {
     /// The size of each saved record, oldest first.
     saved: BTreeMap<EpisodeId, usize>,
     deletions: Vec<Change>,
+    /// The episodes that a line has just opened, each with its source and the number of lines still to collect.
+    following: Vec<(EpisodeId, Name, usize)>,
 }
 
 impl Recorder {
@@ -70,6 +74,7 @@ impl Recorder {
             }
             recording.collect_lines(readings);
             self.recordings.insert(event.episode, recording);
+            self.following.extend(log_source.map(|source| (event.episode, source.clone(), FOLLOWING_LINES)));
         }
         self.add_values(event);
         if let Some(recording) = self.recordings.get_mut(&event.episode).filter(|_| event.is_closed()) {
@@ -85,6 +90,22 @@ impl Recorder {
         self.recordings.len() < MAX_RECORDINGS
             || self.recordings.extract_if(.., |_, other| is_saved_close(other)).next().is_some()
             || self.recordings.extract_if(.., |_, other| other.issue.severity < event.severity).next().is_some()
+    }
+
+    /// Records that a line from `source` has arrived.
+    pub(super) fn follow(&mut self, source: &Name, readings: &Readings) {
+        self.following.retain_mut(|(episode, followed, remaining)| {
+            let Some(recording) = self.recordings.get_mut(episode) else { return false };
+            if followed == source {
+                recording.collect_lines(readings);
+                *remaining -= 1;
+            }
+            *remaining > 0
+        });
+    }
+
+    pub(super) fn saved_at(&self, episode: EpisodeId) -> Option<DateTime<Utc>> {
+        self.recordings.get(&episode)?.saved_at
     }
 
     pub(super) fn add_values(&mut self, event: &IssueEvent) {

@@ -111,10 +111,17 @@ impl Recaps {
     }
 
     /// Returns the changes that save the last events again, where such an update was the worst one.
-    pub(super) fn save_delayed(&mut self, is_last: bool, ledger: &Ledger, now: DateTime<Utc>) -> Vec<Change> {
-        let due = self.unsaved.extract_if(.., |_, (_, since)| is_last || (now - *since).abs() >= SAVE_AFTER);
-        let due =
-            due.take(if is_last { usize::MAX } else { SAVES_PER_TICK }).filter_map(|(_, (key, _))| ledger.find(&key));
+    pub(super) fn save_delayed(
+        &mut self,
+        is_urgent: impl Fn(EpisodeId) -> bool,
+        ledger: &Ledger,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let mut due: Vec<_> = self.unsaved.extract_if(.., |episode, _| is_urgent(*episode)).collect();
+        due.extend(
+            self.unsaved.extract_if(.., |_, (_, since)| (now - *since).abs() >= SAVE_AFTER).take(SAVES_PER_TICK),
+        );
+        let due = due.iter().filter_map(|(_, (key, _))| ledger.find(key));
         due.map(|last| save_issue_with(last, self.open.get(&last.episode))).collect()
     }
 

@@ -5,6 +5,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::Name;
 
 use super::Integrations;
+use crate::engine::effects::Effects;
 
 /// The progress of the closes.
 #[derive(Debug, Default)]
@@ -18,7 +19,13 @@ pub(crate) struct Closing {
 
 impl Integrations {
     /// Lets an integration send only the closes of its alerts from now on.
-    pub(in crate::engine) fn close_alerts(&mut self, name: &Name, ledger: &Ledger) -> Result<Closing, RouterError> {
+    pub(in crate::engine) fn close_alerts(
+        &mut self,
+        name: &Name,
+        retries_now: bool,
+        ledger: &Ledger,
+        effects: &mut Effects,
+    ) -> Result<Closing, RouterError> {
         let now = self.stores.clock.now();
         let state = self.find(name)?;
         state.is_suspended = true;
@@ -26,8 +33,14 @@ impl Integrations {
         if state.closes.is_none() && state.gate.in_flight() == 0 {
             state.closes =
                 Some(ClosingLane::new(&state.alerts, ledger.open().chain(state.pipeline.open_groups()), now));
+            // These wait in the suspended lane, and restore the alerts if the integration stays.
+            self.offer_open(name, ledger, effects);
         }
-        let Some(closes) = &state.closes else { return Ok(Closing::default()) };
+        let state = self.find(name)?;
+        let Some(closes) = &mut state.closes else { return Ok(Closing::default()) };
+        if retries_now {
+            closes.retry(&mut state.gate, now);
+        }
         let is_paused = matches!(state.gate.health(), Health::Paused { .. } | Health::Stopped { .. });
         Ok(Closing {
             open_alerts: Some(closes.open_alerts()),

@@ -131,7 +131,6 @@ impl Integrations {
             return self.add_new(integration, save, latest).await;
         }
         let mut effects = Effects::default();
-        let has_closed_alerts = before.closes.is_some();
         if before.batch.is_some()
             && integration.has_batch_lane()
             && integration.subscription().has_lost_clusters(before.integration.subscription())
@@ -155,9 +154,6 @@ impl Integrations {
             effects.changes.extend(state.alerts.hand_over(&state.integration, open, now));
             effects.add_pipeline(state.pipeline.close_dropped_groups(&state.alerts, &mut self.random, now));
             state.pipeline.configure(&state.integration, latest.ledger);
-        }
-        if has_closed_alerts {
-            self.offer_open(&name, latest.ledger, &mut effects);
         }
         self.reconcile(&name, latest.ledger, &mut effects);
         Ok(effects)
@@ -191,7 +187,7 @@ impl Integrations {
         Ok(effects)
     }
 
-    fn offer_open(&mut self, name: &Name, ledger: &Ledger, effects: &mut Effects) {
+    pub(super) fn offer_open(&mut self, name: &Name, ledger: &Ledger, effects: &mut Effects) {
         let open: Vec<Arc<Event>> =
             self.open_issues(ledger).map(|issue| Arc::new(Event::from(issue.clone()))).collect();
         let salt = self.random.below(u64::MAX) | 1;

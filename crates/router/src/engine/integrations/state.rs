@@ -40,7 +40,7 @@ pub(crate) struct Done {
 pub(super) enum TaskResult {
     /// A call with issues and notifications, and its duration.
     Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
-    /// The same, of the closing lane.
+    /// A call from the closing lane, and its duration.
     Closes(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
     /// Calls with logs and metrics.
     Lines(CallSequence),
@@ -419,7 +419,7 @@ impl IntegrationState {
         let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_undelivered_lines(end) {
             "has events that still wait"
         } else if self.pipeline.unsent_ends().any(is_cleared) {
-            "still shows a cleared issue, because its group waits for `group_interval`"
+            "still shows a cleared issue in a group; run for longer than its `group_interval`, or shorten that"
         } else if dropped > 0 {
             "has rejected or dropped events"
         } else {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Origin};
 use tidegate_sink::Delivery;
 
@@ -10,7 +11,8 @@ const COMMANDS: [&str; 5] = ["check", "close", "explain", "status", "test"];
 /// Removes the sentences with a `tidegate` command from the remedy.
 pub(super) fn remove_commands(delivery: &mut Delivery) {
     let Event::Issue(issue) = &*delivery.event else { return };
-    if (issue.key.origin() != Origin::Alert || issue.is_plain()) && has_command(&issue.remedy) {
+    let is_built_in = Kind::of(&issue.key).is_some() || issue.key.origin() == Origin::Group || issue.is_plain();
+    if is_built_in && has_command(&issue.remedy) {
         let remedy: String = issue.remedy.split_inclusive(". ").filter(|sentence| !has_command(sentence)).collect();
         delivery.event = Arc::new(IssueEvent { remedy: remedy.trim_end().into(), ..(**issue).clone() }.into());
     }

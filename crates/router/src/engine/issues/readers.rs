@@ -1,9 +1,9 @@
 //! Finds the detectors that read a signal, so that a sample does not cost a call of each detector.
 
 use foldhash::HashMap;
+use tidegate_detect::internal::markers;
 use tidegate_detect::{Detector, Inputs};
-use tidegate_event::internal::{LOGS_READABLE, SERIES_ENDED};
-use tidegate_event::{ClusterState, Event, Name, Signal};
+use tidegate_event::{Event, Name, Signal};
 
 use crate::demand::MAX_METRICS;
 
@@ -29,7 +29,7 @@ impl Readers {
         let positions = |reads: &dyn Fn(&Inputs) -> bool| -> Vec<usize> {
             inputs.iter().enumerate().filter(|(_, inputs)| reads(inputs)).map(|(position, _)| position).collect()
         };
-        let markers = [SERIES_ENDED, LOGS_READABLE, ClusterState::METRIC].map(Name::from);
+        let markers: Vec<Name> = inputs.iter().flat_map(markers).map(Name::from).collect();
         let names = inputs.iter().filter_map(Inputs::metrics).flatten().chain(&markers);
         let metric =
             |name: &Name| Metric { readers: positions(&|inputs| inputs.has_metric(name)), was_received: false };

@@ -2,6 +2,7 @@
 
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
+use tidegate_event::internal::{ProblemTimes, saved};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, Reading, Severity, text,
 };
@@ -123,6 +124,8 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         evidence: &'a [Reading],
         stale: bool,
         opened_at: Time,
+        #[serde(flatten)]
+        times: ProblemTimes,
         issue: String,
         episode: EpisodeId,
         sequence: u32,
@@ -150,6 +153,7 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         evidence: &issue.evidence[..issue.evidence.len().min(length)],
         stale: issue.stale,
         opened_at: Time(issue.opened_at),
+        times: saved(&issue.key).times,
         issue: issue.key.id(),
         episode: issue.episode,
         sequence: issue.sequence,

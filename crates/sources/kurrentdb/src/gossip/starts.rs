@@ -8,6 +8,8 @@ use tidegate_event::{ClusterChange, ClusterState, Name};
 
 /// How long a node must stay up beyond twice the time between its starts. Kubernetes doubles its backoff.
 const MARGIN: Duration = Duration::from_mins(1);
+/// A node that is unreachable for less time, and does not restart, has stayed up.
+const OUTAGE: Duration = Duration::from_mins(1);
 /// The uptime that always ends a crash loop. It is below the usual 15 minutes until an escalation.
 const ENOUGH_UPTIME: Duration = Duration::from_mins(12);
 
@@ -15,16 +17,21 @@ const ENOUGH_UPTIME: Duration = Duration::from_mins(12);
 #[derive(Debug, Default, Hash, Serialize, Deserialize)]
 pub(super) struct Starts(Vec<Series>);
 
-#[derive(Debug, Hash, Serialize, Deserialize)]
+#[derive(Debug, Default, Hash, Serialize, Deserialize)]
 struct Series {
     /// The name in the issue. It stays when the node is replaced, so that a crash loop is one issue.
     name: Name,
     /// The current name of the node.
     node: Name,
     times: Vec<i64>,
-    /// The longest time between two of them, at the last start. It stays when they expire.
+    /// The longest time between two starts. It stays when the earlier starts expire.
     #[serde(default)]
     interval: Option<i64>,
+    #[serde(default)]
+    down_since: Option<i64>,
+    /// The last round of a lasting outage. The uptime counts from then.
+    #[serde(default)]
+    outage_at: Option<i64>,
 }
 
 impl Series {
@@ -38,11 +45,17 @@ impl Series {
             |milliseconds: i64| Duration::try_from_secs_f64(milliseconds as f64 / 1_000.0 * pace).unwrap_or_default();
         let interval = *self.interval.get_or_insert(self.longest_interval());
         let required = (paced(interval).min(ENOUGH_UPTIME) * 2 + MARGIN).min(ENOUGH_UPTIME);
-        let since_last = paced(now - self.times.last()?);
+        let last = *self.times.last()?;
+        self.down_since = (!is_alive).then(|| self.down_since.unwrap_or(now));
+        let up_until = self.down_since.unwrap_or(now);
+        if paced(now - up_until) >= OUTAGE {
+            self.outage_at = Some(now);
+        }
+        let up_since = self.outage_at.map_or(last, |at| at.max(last));
         Some(Restarts {
             since_first: paced(now - self.times.first()?),
-            since_last,
-            have_ended: is_alive && since_last >= required,
+            since_last: paced(now - last),
+            have_ended: paced(up_until - up_since) >= required,
         })
     }
 }
@@ -65,7 +78,9 @@ impl Starts {
                 series.times.push(at);
                 series.interval = None;
             }
-            None => self.0.push(Series { name: node.clone(), node: node.clone(), times: vec![at], interval: None }),
+            None => {
+                self.0.push(Series { name: node.clone(), node: node.clone(), times: vec![at], ..Series::default() });
+            }
         }
     }
 
@@ -152,6 +167,24 @@ mod tests {
             let times = starts.count(&mut state, second * 1_000, 900_000, 1.0).pop().and_then(|count| count.times);
             *second >= starts_at[2] && times.is_some_and(|times| times.have_ended)
         })
+    }
+
+    #[test]
+    fn only_a_lasting_outage_interrupts_the_uptime() {
+        let mut series = Series { times: vec![0, 10_000, 20_000], ..Series::default() };
+        let rounds = [
+            (100, true),
+            (130, false),
+            (160, false),
+            (190, true),
+            (220, false),
+            (280, false),
+            (310, true),
+            (360, true),
+        ];
+        let has_ended =
+            rounds.map(|(second, is_alive)| series.restarts(is_alive, second * 1_000, 1.0).expect("starts").have_ended);
+        assert_eq!(has_ended, [true, true, true, true, true, false, false, true]);
     }
 
     #[test]

@@ -19,22 +19,23 @@ use crate::grpc::{Connection, Read, Record};
 /// A custom location of a checkpoint, such as Redis or a file.
 ///
 /// It needs the feature `source-kurrentdb-checkpoints` of `tidegate`, or `consumers` of this crate. Pass the consumer to
-/// [`with_consumer`](crate::KurrentDbBuilder::with_consumer). The detector `ConsumerLagging` opens its issues.
+/// [`with_consumer`](crate::KurrentDbBuilder::with_consumer). `all_detectors` includes the detector that opens its issues.
 ///
 /// ```
+/// # mod tidegate { pub use async_trait::async_trait; pub mod sources { pub use tidegate_source_kurrentdb as kurrentdb; } }
 /// use std::error::Error;
-/// use std::sync::atomic::{AtomicU64, Ordering};
+/// use std::sync::Mutex;
 ///
-/// use tidegate_source_kurrentdb::{Checkpoint, CheckpointStore, Consumer};
+/// use tidegate::sources::kurrentdb::{Checkpoint, CheckpointStore, Consumer};
 ///
-/// static HANDLED: AtomicU64 = AtomicU64::new(0);
+/// static HANDLED: Mutex<Option<u64>> = Mutex::new(None);
 ///
 /// struct InMemory;
 ///
-/// #[async_trait::async_trait]
+/// #[tidegate::async_trait]
 /// impl CheckpointStore for InMemory {
 ///     async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
-///         Ok(Some(HANDLED.load(Ordering::Relaxed)))
+///         Ok(*HANDLED.lock().map_err(|_| "the consumer has panicked")?)
 ///     }
 /// }
 ///

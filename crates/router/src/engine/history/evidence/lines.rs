@@ -76,7 +76,7 @@ impl Collector {
         self.position = recent.position();
     }
 
-    /// Adds the collected lines to the `saved` ones, and drops the least telling beyond the limit.
+    /// Adds the collected lines to the `saved` ones, and drops the least important beyond the limit.
     pub(super) fn merge_into(&mut self, saved: &mut Vec<LogRecord>, issue: &IssueEvent) {
         let known = saved.len();
         for event in self.new.drain(..) {
