@@ -39,15 +39,16 @@ async fn lines(expected: &Expected, kind: &str) -> Vec<String> {
 #[test]
 fn evidence_has_the_lines_that_explain_an_incident() {
     let _network = NETWORK.lock();
-    for (name, kind, text) in [
-        ("damaged-chunk", "node-fatal", "Verification of chunk"),
-        ("leader-disk-hangs", "cluster-unavailable", "VERY SLOW QUEUE MSG"),
+    for (name, kind, start, count) in [
+        ("damaged-chunk", "node-fatal", "Verification of chunk", 1),
+        ("leader-disk-hangs", "cluster-unavailable", "---!!! VERY SLOW QUEUE MSG", 1),
+        // This log has no error. Each of the six starts has its own address, and logs this warning.
         #[cfg(target_os = "linux")]
-        ("pod-crash-loop", "node-restarting", "ReadIndex building"),
+        ("pod-crash-loop", "node-restarting", "DEPRECATED", 6),
     ] {
         let expected = Expected::all().into_iter().find(|expected| expected.name == name).expect("a known incident");
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
         let lines = runtime.expect("a runtime").block_on(lines(&expected, kind));
-        assert!(lines.iter().any(|line| line.contains(text)), "{name}: {lines:#?}");
+        assert_eq!(lines.iter().filter(|line| line.starts_with(start)).count(), count, "{name}: {lines:#?}");
     }
 }

@@ -79,8 +79,10 @@ impl Collector {
     /// Adds the collected lines to the `saved` ones, and drops the least important beyond the limit.
     pub(super) fn merge_into(&mut self, saved: &mut Vec<LogRecord>, issue: &IssueEvent) {
         let known = saved.len();
-        for event in self.new.drain(..) {
-            let Event::Log(line) = &*event else { continue };
+        // A new name of a node repeats the collection.
+        let mut seen = BTreeSet::new();
+        for event in std::mem::take(&mut self.new).iter().filter(|event| seen.insert(Arc::as_ptr(event))) {
+            let Event::Log(line) = &**event else { continue };
             let line = shortened(line);
             if !saved[..known].contains(&line) {
                 saved.push(line);
