@@ -92,3 +92,20 @@ impl Rules {
         value < self.close.limit || (value == 0.0 && self.close.limit == 0.0)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pause_delays_the_end_but_keeps_the_start() {
+        let (mut sequence, span) = (Sequence::default(), Span { count: 1, milliseconds: 60_000 });
+        sequence.extend(0, span);
+        sequence.skip(40_000);
+        assert_eq!([99_000, 100_000].map(|at| sequence.extend(at, span)), [false, true]);
+        assert_eq!(sequence.began_at(), Some(0));
+        sequence.end();
+        sequence.extend(200_000, span);
+        assert_eq!(sequence.began_at(), Some(200_000));
+    }
+}

@@ -270,3 +270,18 @@ fn waiting_events_are_pending_sooner_without_a_consumer() {
         }
     }
 }
+
+#[test]
+fn group_on_all_that_rejects_everything_opens_before_its_first_checkpoint() {
+    let opened = play(&mut subscription_detector(), 0..15, |minute| {
+        [
+            ("persistent_sub_checkpointed_event_commit_position", 0.0),
+            ("persistent_sub_last_known_event_commit_position", 20_000.0),
+            ("persistent_sub_items_processed", minute * 5_000.0),
+            ("persistent_sub_in_flight_messages", 5.0),
+            ("persistent_sub_connections", 1.0),
+            ("persistent_sub_message_timeout_seconds", 30.0),
+        ]
+    });
+    assert!(opened.iter().any(|finding| cause(finding).ends_with("so the server repeats them.")), "{opened:?}");
+}
