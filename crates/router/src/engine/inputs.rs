@@ -2,9 +2,10 @@
 
 use std::borrow::Borrow;
 use std::sync::Arc;
+use std::vec;
 
 use tidegate_event::internal::is_only_for_detectors;
-use tidegate_event::{ControlPlaneEvent, Event, Name, Sample, Signal};
+use tidegate_event::{ControlPlaneEvent, Event, Name, Notification, Sample, Signal};
 use tidegate_source::Intake;
 use tokio::sync::mpsc;
 
@@ -91,14 +92,7 @@ impl Engine {
                 let known = self.issues.latest().notifications;
                 known.distinguish(notification);
                 if !known.is_new(notification) {
-                    // A late repetition must not undo a newer event of the control plane.
-                    if signals.as_slice().first() == ControlPlaneEvent::effect_of(notification).as_ref()
-                        && let Some(Signal::Restored { resource }) = signals.next()
-                        && self.issues.ledger().is_retired(&resource)
-                    {
-                        tracing::warn!(id = notification.id, %resource,
-                            "the notification is a repetition, so the cluster stays unmonitored; give each event its own ID");
-                    }
+                    self.skip_effect(notification, &mut signals);
                     continue;
                 }
             }
@@ -109,6 +103,21 @@ impl Engine {
             if further > 0 {
                 self.take_series(signals.by_ref().take(further), lines);
             }
+        }
+    }
+
+    /// Skips the signal that belongs to a repeated event of the control plane, so that it cannot undo a newer event.
+    fn skip_effect(&self, repeated: &Notification, signals: &mut vec::IntoIter<Signal>) {
+        let Some(effect) = ControlPlaneEvent::effect_of(repeated) else { return };
+        if signals.as_slice().first() != Some(&effect) {
+            return;
+        }
+        signals.next();
+        if let Signal::Restored { resource } = effect
+            && self.issues.ledger().is_retired(&resource)
+        {
+            tracing::warn!(id = repeated.id, %resource,
+                "the notification is a repetition, so the cluster stays unmonitored; give each event its own ID");
         }
     }
 
