@@ -1,7 +1,5 @@
 //! The essential metrics: a few gauges that an operator can chart without further calculation.
 
-use std::cell::RefCell;
-
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::{HashMap, HashSet};
 use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX};
@@ -17,11 +15,6 @@ const MAX_SUBJECTS: usize = 100_000;
 const LONGEST_PAUSE: TimeDelta = TimeDelta::minutes(15);
 /// The number of consumer readings from which a new response drops the earlier ones.
 const KEPT_READINGS: usize = 256;
-
-thread_local! {
-    /// The full name and the unit that the samples of a metric share, by its short name and its unit.
-    static NAMES: RefCell<HashMap<[&'static str; 2], (Name, Name)>> = RefCell::default();
-}
 
 /// Derives the essential metrics from the samples of sources, and from their [`Ratios`](crate::Ratios).
 #[derive(Debug, Default)]
@@ -104,7 +97,7 @@ impl Essentials {
 }
 
 /// Without the node, the series of a consumer continues after an election.
-fn of_consumer(name: &'static str, value: f64, unit: &'static str, sample: &Sample) -> Option<Sample> {
+fn of_consumer(name: &str, value: f64, unit: &str, sample: &Sample) -> Option<Sample> {
     let cluster = Resource { cluster: sample.resource.cluster.clone(), ..Resource::new() };
     Some(gauge(name, cluster, value, unit, sample.at)?.with_labels(sample.labels.clone()))
 }
@@ -124,9 +117,8 @@ fn add_roles(state: &ClusterState, carrier: &Sample, out: &mut Vec<Sample>) {
     }
 }
 
-fn gauge(name: &'static str, resource: Resource, value: f64, unit: &'static str, at: DateTime<Utc>) -> Option<Sample> {
-    let create = || ([ESSENTIAL_PREFIX, name].concat().into(), unit.into());
-    let (name, unit) = NAMES.with_borrow_mut(|names| names.entry([name, unit]).or_insert_with(create).clone());
+fn gauge(name: &str, resource: Resource, value: f64, unit: &str, at: DateTime<Utc>) -> Option<Sample> {
+    let name = [ESSENTIAL_PREFIX, name].concat();
     Some(Sample::new(name, resource, value, unit, at).ok()?.with_kind(SampleKind::Gauge))
 }
 

@@ -82,8 +82,6 @@ pub struct Tracker<S: Subject> {
     kind: Name,
     /// In the order of their first measurement, so that the subjects of a response are neighbours in memory.
     subjects: IndexMap<S::Key, S, FixedState>,
-    /// The position after the last updated subject. The next measurement is usually that of its neighbour.
-    next: usize,
     /// An index by the hash of the node, because measurements usually fail for a whole node, and for many nodes at once.
     by_node: Index,
     /// An index by the hash of the cluster, so that the work for one cluster does not grow with the number of clusters.
@@ -105,7 +103,6 @@ impl<S: Subject> Tracker<S> {
         Self {
             kind,
             subjects: IndexMap::default(),
-            next: 0,
             by_node: BTreeSet::new(),
             by_cluster: BTreeSet::new(),
             used: 0,
@@ -159,11 +156,7 @@ impl<S: Subject> Tracker<S> {
     /// Changes a subject with one lookup. Returns `update` unused if there is none.
     #[inline]
     pub(crate) fn try_update<R, F: FnOnce(&mut S) -> R>(&mut self, key: &S::Key, update: F) -> Result<R, F> {
-        let is_next = self.subjects.get_index(self.next).is_some_and(|(next, _)| next == key);
-        let position = if is_next { Some(self.next) } else { self.subjects.get_index_of(key) };
-        let Some(position) = position else { return Err(update) };
-        self.next = position + 1;
-        let subject = &mut self.subjects[position];
+        let Some(subject) = self.subjects.get_mut(key) else { return Err(update) };
         let weight = subject.weight();
         let result = update(subject);
         self.used = (self.used + subject.weight()).saturating_sub(weight);

@@ -5,17 +5,16 @@ use std::sync::{Arc, LazyLock};
 use chrono::{DateTime, Utc};
 
 use crate::kind::{Kind, Need};
-use crate::{Labels, Name, Resource, Sample, Signal, text};
+use crate::{Name, Resource, Sample, Signal, text};
 
 /// The metric of the samples that carry a [`Supply`]. They are samples so that node agents forward them; no sink receives them.
 pub const SUPPLY: &str = "tidegate.supply";
 /// The longest reason or fix, in characters.
 const LONGEST_TEXT: usize = 700;
 
-/// Each need, with the label that names it in a sample.
-static NEEDS: LazyLock<Vec<(Need, Labels)>> = LazyLock::new(|| {
-    Kind::all_needs().iter().map(|need| (*need, Labels::from_iter([("need", need.to_string())]))).collect()
-});
+/// The name of each need in a sample.
+static NEEDS: LazyLock<Vec<(Need, Name)>> =
+    LazyLock::new(|| Kind::all_needs().iter().map(|need| (*need, need.to_string().into())).collect());
 const STATES: [(Shortage, &str); 5] = [
     (Shortage::Partial, "partial"),
     (Shortage::Interrupted, "interrupted"),
@@ -83,28 +82,20 @@ impl Supply {
 
     /// Returns the signal that reports it for `resource`; `None` if no kind has that need.
     pub fn report(&self, need: Need, resource: &Resource, at: DateTime<Utc>) -> Option<Signal> {
-        let (_, named) = NEEDS.iter().find(|(known, _)| *known == need)?;
-        let labels = match self.lack() {
-            None => named.clone(),
-            Some(Lack { shortage, reason, fix }) => {
-                let (_, state) = STATES.into_iter().find(|(known, _)| known == shortage)?;
-                let need = named.value("need")?.clone();
-                Labels::from_iter([
-                    ("fix", fix.clone()),
-                    ("need", need),
-                    ("reason", reason.clone()),
-                    ("state", state.into()),
-                ])
-            }
-        };
-        Some(Sample::new(SUPPLY, resource.clone(), 1.0, "1", at).ok()?.with_labels(labels).into())
+        let (_, name) = NEEDS.iter().find(|(known, _)| *known == need)?;
+        let mut labels = vec![("need", name.clone())];
+        if let Some(lack) = self.lack() {
+            let (_, state) = STATES.into_iter().find(|(known, _)| *known == lack.shortage)?;
+            labels.extend([("state", state.into()), ("reason", lack.reason.clone()), ("fix", lack.fix.clone())]);
+        }
+        let sample = Sample::new(SUPPLY, resource.clone(), 1.0, "1", at).ok()?;
+        Some(sample.with_labels(labels.into_iter().collect()).into())
     }
 
     /// Reads a sample of [`SUPPLY`]. Returns `None` for an unknown need or state, which a newer node agent may send.
     pub fn read(sample: &Sample) -> Option<(Need, Self)> {
         let label = |name| sample.labels.value(name).map_or("", |value| &**value);
-        let name = sample.labels.value("need");
-        let (need, _) = NEEDS.iter().find(|(_, named)| named.value("need") == name)?;
+        let (need, _) = NEEDS.iter().find(|(_, name)| **name == *label("need"))?;
         if label("state").is_empty() {
             return Some((*need, Self::Available));
         }

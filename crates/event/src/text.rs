@@ -21,9 +21,6 @@ pub fn cut(text: &str, limit: usize) -> String {
 
 /// Cuts a text like [`cut`], and replaces line breaks and tabs with spaces.
 pub fn line(text: &str, limit: usize) -> String {
-    if text.len() <= limit && text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
-        return text.trim().to_owned();
-    }
     cut(&unbroken(text), limit)
 }
 

@@ -1,5 +1,3 @@
-use std::str::{self, Utf8Error};
-
 use memchr::{memchr, memrchr};
 
 use crate::bytes::{is_in_metric_name, metric_name_end, skip_blanks, token_end};
@@ -14,8 +12,6 @@ use crate::{Format, Labels, Limits, LineError, LineErrorKind, Sample, labels, nu
 pub struct Samples<'a> {
     format: Format,
     limits: Limits,
-    /// The body if all of it is UTF-8, or else empty. One check is much faster than one for each line.
-    text: &'a str,
     rest: &'a [u8],
     line: usize,
     skipped: usize,
@@ -40,7 +36,6 @@ impl<'a> Samples<'a> {
         Self {
             format,
             limits: Limits::default(),
-            text: str::from_utf8(body).unwrap_or_default(),
             rest: body,
             line: 0,
             skipped: 0,
@@ -157,15 +152,8 @@ impl<'a> Samples<'a> {
         None
     }
 
-    /// Converts a line of the body.
-    fn as_text(&self, line: &'a [u8]) -> Result<&'a str, Utf8Error> {
-        let start = line.as_ptr().addr().checked_sub(self.text.as_ptr().addr());
-        let checked = start.and_then(|start| self.text.get(start..)?.get(..line.len()));
-        checked.map_or_else(|| str::from_utf8(line), Ok)
-    }
-
     fn comment(&mut self, line: &'a [u8]) {
-        match self.as_text(line).ok().and_then(Comment::parse) {
+        match str::from_utf8(line).ok().and_then(Comment::parse) {
             Some(Comment::Metric(topic, name, text)) => {
                 let mut family = self.family.filter(|family| family.name == name).unwrap_or_else(|| Family::new(name));
                 match topic {
@@ -188,7 +176,7 @@ impl<'a> Samples<'a> {
         start: usize,
         find: impl FnOnce(&str) -> Option<T>,
     ) -> Result<(Sample<'a>, Option<T>), Fault> {
-        let text = self.as_text(line).map_err(|error| (LineErrorKind::NotUtf8, error.valid_up_to()))?;
+        let text = str::from_utf8(line).map_err(|error| (LineErrorKind::NotUtf8, error.valid_up_to()))?;
         let name_end = self.name_end(line, start);
         let mut name = text.get(start..name_end).filter(|name| !name.is_empty());
         let mut at = skip_blanks(line, name_end);

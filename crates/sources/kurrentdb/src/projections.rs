@@ -314,9 +314,7 @@ fn add_work(
             ),
         ];
         let included = values.into_iter().filter(|(metric, _)| reader.includes(metric));
-        let has_other_labels = sample.labels.iter().count() > 1;
-        let labels =
-            if has_other_labels { Labels::from_iter([("projection", name.clone())]) } else { sample.labels.clone() };
+        let labels = Labels::from_iter([("projection", name.clone())]);
         let gauges = included.filter_map(|(metric, value)| origin.gauge(metric, &[], value?));
         work.extend(gauges.map(|gauge| gauge.with_labels(labels.clone())));
         if let Some(status) = transition(projection) {
