@@ -82,6 +82,7 @@ impl Event {
     }
 
     /// Returns the approximate size in memory. All limits in bytes use it.
+    #[inline]
     pub fn size_bytes(&self) -> usize {
         size_of::<Self>()
             + match self {

@@ -168,6 +168,14 @@ impl Sample {
         self.value
     }
 
+    /// Returns whether both have the same name and resource. It is fast for samples that share their texts.
+    #[inline]
+    pub fn has_same_metric(&self, other: &Self) -> bool {
+        (Arc::ptr_eq(&self.name, &other.name) || self.name == other.name)
+            && self.resource.has_same_node(&other.resource)
+            && self.resource.part == other.resource.part
+    }
+
     #[inline]
     pub(crate) fn text_bytes(&self) -> usize {
         self.name.len() + self.resource.text_bytes() + self.labels.text_bytes() + self.unit.len()

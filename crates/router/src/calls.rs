@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use tidegate_sink::{Outcome, SinkError};
+use tidegate_sink::Outcome;
 
 /// The calls of a sink, by result and by duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -38,14 +38,12 @@ impl Calls {
         self.accepted + self.rejected + self.failed
     }
 
-    pub(crate) fn add(&mut self, result: &Result<Vec<Outcome>, SinkError>, duration: Duration) {
-        let outcomes = result.as_deref().unwrap_or_default();
-        let count = if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Rejected(_))) {
-            &mut self.rejected
-        } else if result.is_ok() && outcomes.iter().all(|outcome| matches!(outcome, Outcome::Accepted(_))) {
-            &mut self.accepted
-        } else {
-            &mut self.failed
+    /// Adds a call. `rest`: its outcomes from the first that is not accepted; `None` if the whole call failed.
+    pub(crate) fn add(&mut self, rest: Option<&[Outcome]>, duration: Duration) {
+        let count = match rest {
+            Some([]) => &mut self.accepted,
+            Some(rest) if rest.iter().any(|outcome| matches!(outcome, Outcome::Rejected(_))) => &mut self.rejected,
+            _ => &mut self.failed,
         };
         *count += 1;
         let mut counts = self.durations.iter_mut().zip(Self::LIMITS);

@@ -51,6 +51,7 @@ pub mod contract;
 pub mod disk;
 
 mod error;
+mod event_batch;
 mod log;
 mod marks;
 mod memory_log;
@@ -61,6 +62,7 @@ mod state;
 #[cfg(feature = "disk")]
 pub use disk::{DirLock, DiskLog, DiskLogOptions, DiskState};
 pub use error::{StoreError, StoreErrorKind};
+pub use event_batch::{BatchChunk, EventBatch};
 pub use log::{Append, Chunk, EventLog, Mark, Position};
 pub use memory_log::MemoryLog;
 pub use memory_state::MemoryState;

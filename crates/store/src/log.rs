@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Cursor, Event, Name};
 
-use crate::StoreError;
+use crate::{BatchChunk, EventBatch, StoreError};
 
 /// A position in an [`EventLog`].
 ///
@@ -27,6 +27,11 @@ impl Position {
     /// Returns the log's own number.
     pub const fn number(self) -> u64 {
         self.0
+    }
+
+    /// Returns the position whose number is higher by `count`.
+    pub const fn after(self, count: usize) -> Self {
+        Self(self.0.saturating_add(count as u64))
     }
 }
 
@@ -61,6 +66,11 @@ impl Append {
     /// Creates an empty append. It writes nothing: use it to get the end of the log.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Creates an append with the events of `batches`.
+    pub fn of_batches(batches: &[EventBatch], marks: Vec<Mark>) -> Self {
+        Self { events: batches.iter().flat_map(EventBatch::iter).cloned().collect(), marks }
     }
 
     /// Sets the events.
@@ -116,6 +126,25 @@ pub trait EventLog: Send + Sync {
     /// When stored events cannot be read.
     async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError>;
 
+    /// Appends batches. The default calls [`append`](Self::append).
+    ///
+    /// A log that keeps events in memory can implement this method and [`read_batches`](Self::read_batches) to share whole
+    /// batches with the router.
+    ///
+    /// # Errors
+    /// Those of `append`.
+    async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+        self.append(Append::of_batches(&batches, marks)).await
+    }
+
+    /// Reads batches. The default calls [`read`](Self::read).
+    ///
+    /// # Errors
+    /// Those of `read`.
+    async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
+        self.read(from, max_bytes).await.map(BatchChunk::from)
+    }
+
     /// Allows the log to delete everything before `before`.
     ///
     /// # Errors
@@ -151,6 +180,14 @@ macro_rules! forward {
 
             async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
                 (**self).read(from, max_bytes).await
+            }
+
+            async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+                (**self).append_batches(batches, marks).await
+            }
+
+            async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
+                (**self).read_batches(from, max_bytes).await
             }
 
             async fn release(&self, before: Position) -> Result<(), StoreError> {

@@ -5,8 +5,8 @@ use async_trait::async_trait;
 use tokio::sync::Notify;
 
 use crate::marks::Marks;
-use crate::recent::{RecentEvents, SizedEvent};
-use crate::{Append, Chunk, EventLog, Mark, Position, StoreError, StoreErrorKind};
+use crate::recent::RecentEvents;
+use crate::{Append, BatchChunk, Chunk, EventBatch, EventLog, Mark, Position, StoreError, StoreErrorKind};
 
 /// An [`EventLog`] in memory.
 ///
@@ -88,10 +88,17 @@ impl fmt::Debug for MemoryLog {
 #[async_trait]
 impl EventLog for MemoryLog {
     async fn append(&self, append: Append) -> Result<Position, StoreError> {
-        // Events are measured before and dropped after the lock is held: both take time.
-        let events: Vec<_> = append.events.into_iter().map(SizedEvent::new).collect();
-        let has_events = !events.is_empty();
-        let bytes: usize = events.iter().map(SizedEvent::bytes).sum();
+        self.append_batches(EventBatch::divide(append.events), append.marks).await
+    }
+
+    async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
+        self.read_batches(from, max_bytes).await.map(Chunk::from)
+    }
+
+    async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+        let bytes: usize = batches.iter().map(EventBatch::bytes).sum();
+        let has_events = batches.iter().any(|batch| !batch.is_empty());
+        // Dropping events takes time, so it happens outside the lock.
         let (end, dropped) = {
             let mut contents = self.lock();
             let held = contents.events.bytes();
@@ -100,8 +107,8 @@ impl EventLog for MemoryLog {
                 let context = format!("the log in memory has {held} bytes that readers still need (limit {limit})");
                 return Err(StoreError::new(StoreErrorKind::Full, context));
             }
-            contents.marks.merge(append.marks);
-            let dropped = contents.events.push(events);
+            contents.marks.merge(marks);
+            let dropped = contents.events.push(batches);
             (contents.events.end(), dropped)
         };
         if has_events {
@@ -111,7 +118,7 @@ impl EventLog for MemoryLog {
         Ok(end)
     }
 
-    async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
+    async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
         loop {
             // Created before the log is read, so that an append in between is not missed.
             let appended = self.appended.notified();

@@ -1,19 +1,24 @@
 mod call_sequence;
-mod items;
+mod ids;
+mod queue;
 mod rejections;
+mod run;
+mod send;
+mod settle;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, EventKind, Name};
 use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
-use tidegate_store::{Change, Position};
+use tidegate_store::{Change, EventBatch, Position};
 
-use self::items::Item;
-pub use self::items::log_position;
+pub use self::ids::log_position;
+use self::queue::Queue;
 use self::rejections::Search;
+use self::run::{Origin, Run, RunState};
 use super::again::Again;
 use super::gate::{Admission, Gate};
 use super::record::{LaneRecord, Rewound, batch_key};
@@ -44,13 +49,12 @@ pub struct BatchLane {
     profile: Profile,
     policy: Policy,
 
-    /// The items that wait, in the order of the log.
-    items: VecDeque<Item>,
-    free_bytes: usize,
-    /// The items of each running call.
-    tickets: BTreeMap<Ticket, Vec<Item>>,
+    /// The events that wait.
+    queue: Queue,
+    /// The events of each running call.
+    tickets: BTreeMap<Ticket, Queue>,
     next_ticket: u64,
-    /// The size of all items.
+    /// The size of all unfinished events.
     bytes: usize,
     /// The number of events that were settled since the cursor moved.
     passed: usize,
@@ -59,7 +63,7 @@ pub struct BatchLane {
     attempted_to: Position,
     lost: u64,
     flushing: bool,
-    /// Set after a whole batch failed, so that later items do not overtake it.
+    /// Set after a whole batch failed, so that later events do not overtake it.
     held_until: Option<DateTime<Utc>>,
 
     /// The changes of dead letters that wait to be saved. A sink can reject events faster than a store saves them.
@@ -100,8 +104,7 @@ impl BatchLane {
             subscription: subscription.limited_to(profile.kinds()),
             profile: profile.clone(),
             policy: policy.clone(),
-            items: VecDeque::new(),
-            free_bytes: 0,
+            queue: Queue::default(),
             tickets: BTreeMap::new(),
             next_ticket: 0,
             bytes: 0,
@@ -163,10 +166,9 @@ impl BatchLane {
         let cursor = self.cursor();
         let until = self.rewound.map_or(cursor, |before| before.until.max(cursor));
         // The results of running calls are ignored.
-        self.tickets.values_mut().for_each(Vec::clear);
-        self.items.clear();
+        self.tickets.values_mut().for_each(|batch| *batch = Queue::default());
+        self.queue = Queue::default();
         self.bytes = 0;
-        self.free_bytes = 0;
         self.passed = 0;
         self.position = first;
         self.attempted_to = end;
@@ -205,15 +207,35 @@ impl BatchLane {
 
     /// Adds the event at `position` of the bulk log.
     pub fn offer(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
-        if position < self.position {
-            return;
+        for batch in EventBatch::divide([Arc::clone(event)]) {
+            self.offer_batch(position, batch, now);
         }
-        self.position = Position::new(position.number().saturating_add(1));
-        if self.takes(event) {
+    }
+
+    /// Adds consecutive events of the bulk log, the first at `position`. Ignores those that were offered before.
+    pub fn offer_batch(&mut self, mut position: Position, mut batch: EventBatch, now: DateTime<Utc>) {
+        while !batch.is_empty() {
             let rewound = self.rewound.filter(|rewound| position < rewound.until);
-            let again = rewound.map(|rewound| self.ids.of(format!("replay/{}/{}", position.number(), rewound.salt)));
-            self.enqueue(Item::new(position, Arc::clone(event), again, position < self.attempted_to, now));
+            // The state of the events changes at each of these positions.
+            let boundaries = [self.position, self.attempted_to].into_iter().chain(rewound.map(|rewound| rewound.until));
+            let boundary = boundaries.filter(|boundary| *boundary > position).min();
+            let count = boundary.and_then(|boundary| usize::try_from(boundary.number() - position.number()).ok());
+            let part = batch.take_front(count.unwrap_or(usize::MAX));
+            if position >= self.position {
+                let origin = rewound.map_or(Origin::Log, |rewound| Origin::Replay { salt: rewound.salt });
+                let state = RunState::new(origin, position < self.attempted_to, now);
+                for (index, selected) in part.select(|event| self.takes(event)) {
+                    self.enqueue(Run::new(position.after(index), selected, state));
+                }
+            }
+            position = position.after(part.len());
+            self.position = self.position.max(position);
         }
+    }
+
+    fn enqueue(&mut self, run: Run) {
+        self.bytes += run.bytes();
+        self.queue.push_back(run);
     }
 
     /// Adds dead letters whose retry was [requested](DeadLetter::asked), as new deliveries after the waiting events.
@@ -224,7 +246,10 @@ impl BatchLane {
             // The letter may come from another log.
             let id = DeliveryId::namespace(&self.integration).of(format!("again/{}/{salt}", letter.id));
             if self.again.take_on(id, letter.id) {
-                self.enqueue(Item::new(self.position, letter.event, Some(id), true, now));
+                let state = RunState::new(Origin::DeadLetter(id), true, now);
+                for batch in EventBatch::divide([letter.event]) {
+                    self.enqueue(Run::new(self.position, batch, state));
+                }
             }
         }
     }
@@ -254,8 +279,8 @@ impl BatchLane {
 
     /// Returns the most events that a crash would repeat after the next batch.
     fn repeats(&self) -> u64 {
-        let last = self.items.get(self.profile.batch() - 1).or(self.items.back());
-        let end = last.map_or(self.position.number(), |item| item.position.number().saturating_add(1));
+        let last = self.queue.position(self.profile.batch() - 1);
+        let end = last.map_or(self.position.number(), |last| last.number().saturating_add(1));
         self.durable.map_or(0, |durable| end.saturating_sub(durable.number()))
     }
 
@@ -273,7 +298,7 @@ impl BatchLane {
             self.ready_at(now).filter(|_| may_send && self.letter_bytes() < self.policy.buffer_bytes.max(1))
         {
             match if at > now { Admission::Until(at) } else { gate.admission(now) } {
-                // A paused integration is tried with a whole batch: a single item may be the problem itself.
+                // A paused integration is tried with a whole batch: a single event may be the problem itself.
                 Admission::Open | Admission::HalfOpen => return self.send(gate, now),
                 Admission::Until(at) => wake = sooner(wake, Some(at)),
                 Admission::Closed => {}
@@ -294,9 +319,8 @@ impl BatchLane {
     /// Returns the position before which everything is settled.
     #[doc(hidden)]
     pub fn cursor(&self) -> Position {
-        let in_flight = self.tickets.values().filter_map(|batch| batch.first());
-        let positions = self.items.front().into_iter().chain(in_flight).map(|item| item.position);
-        positions.min().unwrap_or(self.position)
+        let oldest = self.tickets.values().chain([&self.queue]).filter_map(Queue::front);
+        oldest.map(Run::first).min().unwrap_or(self.position)
     }
 
     /// Records that the last save is durable.
@@ -330,7 +354,7 @@ impl BatchLane {
 
     /// Returns the number of unfinished events.
     pub fn waiting(&self) -> usize {
-        self.items.len() + self.tickets.values().map(Vec::len).sum::<usize>()
+        self.queue.len() + self.tickets.values().map(Queue::len).sum::<usize>()
     }
 
     /// Returns their approximate size in memory.

@@ -1,7 +1,5 @@
 //! What the result of a call means for its events and for the whole integration.
 
-use std::iter;
-
 use chrono::{DateTime, Utc};
 use tidegate_sink::{Outcome, SinkError, SinkErrorKind};
 
@@ -30,12 +28,13 @@ impl Outcomes {
     ) -> Self {
         gate.ended();
         let missing = || SinkError::new(SinkErrorKind::Unconfirmed, "the sink returned no outcome for this event");
-        let all: Vec<Outcome> = match result {
-            Ok(all) => all.into_iter().chain(iter::repeat_with(|| Outcome::Failed(missing()))).take(events).collect(),
-            Err(error) => vec![Outcome::Failed(error); events],
-        };
-        let accepted = count_accepted(&all);
-        let has_rejection = all.iter().any(|outcome| matches!(outcome, Outcome::Rejected(_)));
+        let mut all = result.unwrap_or_else(|error| vec![Outcome::Failed(error); events]);
+        all.resize_with(events, || Outcome::Failed(missing()));
+        let leading = all.iter().take_while(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        // This is empty after most calls.
+        let rest = &all[leading..];
+        let accepted = leading + count_accepted(rest);
+        let has_rejection = rest.iter().any(|outcome| matches!(outcome, Outcome::Rejected(_)));
         let is_answered = accepted > 0 || has_rejection;
         let works = accepted > 0 || (has_rejection && is_rejection_final);
         let is_recovery = works && gate.answered();
@@ -43,7 +42,7 @@ impl Outcomes {
         if has_rejection {
             gate.end_pause();
         }
-        let errors = all.iter().rev().filter_map(|outcome| match outcome {
+        let errors = rest.iter().rev().filter_map(|outcome| match outcome {
             Outcome::Failed(error) => Some(error),
             _ => None,
         });

@@ -7,6 +7,7 @@ use std::vec;
 use tidegate_event::internal::is_only_for_detectors;
 use tidegate_event::{ControlPlaneEvent, Event, Name, Notification, Sample, Signal};
 use tidegate_source::Intake;
+use tidegate_store::EventBatch;
 use tokio::sync::mpsc;
 
 use super::Engine;
@@ -66,11 +67,10 @@ impl Engine {
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
         let name = self.sources.name(source);
-        self.issues.update_coverage(&name, &intake.signals, self.clocks.machine.now());
-        self.take_signals(intake.signals, &name, lines);
+        lines.batches = EventBatch::divide(self.take_signals(intake.signals, &name));
         let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
-        if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
-            lines.events.clear();
+        if !is_tracked && !lines.batches.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
+            lines.batches.clear();
         }
         if let Some(source) = source {
             self.sources.note_intake(source, lines, is_tracked, self.clocks.machine.now());
@@ -85,24 +85,43 @@ impl Engine {
         }
     }
 
-    fn take_signals(&mut self, signals: Vec<Signal>, source: &Name, lines: &mut Lines) {
+    /// Processes the signals of an intake. Returns the logs and metrics for the bulk log.
+    fn take_signals(&mut self, signals: Vec<Signal>, source: &Name) -> Vec<Arc<Event>> {
+        let now = self.clocks.machine.now();
+        let mut lines = Vec::with_capacity(signals.len());
         let mut signals = signals.into_iter();
-        while let Some(mut signal) = signals.next() {
-            if let Signal::Event(Event::Notification(notification)) = &mut signal {
-                let known = self.issues.latest().notifications;
-                known.distinguish(notification);
-                if !known.is_new(notification) {
-                    self.skip_effect(notification, &mut signals);
-                    continue;
-                }
+        loop {
+            // A retirement may belong to a repeated notification. So the coverage receives it only after that check.
+            let rest = signals.as_slice();
+            let count = (1..rest.len()).find(|index| matches!(rest[*index], Signal::Retired { .. }));
+            let (next, later) = rest.split_at(count.unwrap_or(rest.len()));
+            self.issues.update_coverage(source, next, now);
+            let later = later.len();
+            while signals.len() > later {
+                self.take_next(&mut signals, source, &mut lines);
             }
-            // Most scraped metrics are only forwarded, so their further series bypass the detectors.
-            let first = forwarded_sample(&signal).filter(|first| !self.issues.reads(&first.name));
-            let further = first.map_or(0, |first| count_same_metric(first, signals.as_slice()));
-            self.take_signal(signal, source, lines);
-            if further > 0 {
-                self.take_series(signals.by_ref().take(further), lines);
+            if signals.as_slice().is_empty() {
+                return lines;
             }
+        }
+    }
+
+    /// Processes the next signal, and those that belong to it.
+    fn take_next(&mut self, signals: &mut vec::IntoIter<Signal>, source: &Name, lines: &mut Vec<Arc<Event>>) {
+        let Some(mut signal) = signals.next() else { return };
+        if let Signal::Event(Event::Notification(notification)) = &mut signal {
+            let known = self.issues.latest().notifications;
+            known.distinguish(notification);
+            if !known.is_new(notification) {
+                return self.skip_effect(notification, signals);
+            }
+        }
+        // Most scraped metrics are only forwarded, so their further series bypass the detectors.
+        let first = forwarded_sample(&signal).filter(|first| !self.issues.reads(&first.name));
+        let further = first.map_or(0, |first| count_same_metric(first, signals.as_slice()));
+        self.take_signal(signal, source, lines);
+        if further > 0 {
+            self.take_series(signals.take(further), lines);
         }
     }
 
@@ -122,19 +141,19 @@ impl Engine {
     }
 
     /// Forwards samples that have the same name and resource.
-    fn take_series(&mut self, signals: impl Iterator<Item = Signal>, lines: &mut Lines) {
-        let start = lines.events.len();
+    fn take_series(&mut self, signals: impl Iterator<Item = Signal>, lines: &mut Vec<Arc<Event>>) {
+        let start = lines.len();
         for signal in signals {
             if let Signal::Event(event) = signal {
-                lines.events.push(Arc::new(event));
+                lines.push(Arc::new(event));
             }
         }
-        if !self.integrations.admit(&lines.events[start..]) && !self.additions.needs_lines() {
-            lines.events.truncate(start);
+        if !self.integrations.admit(&lines[start..]) && !self.additions.needs_lines() {
+            lines.truncate(start);
         }
     }
 
-    fn take_signal(&mut self, signal: Signal, source: &Name, lines: &mut Lines) {
+    fn take_signal(&mut self, signal: Signal, source: &Name, lines: &mut Vec<Arc<Event>>) {
         if let Some(round) = self.rounds.observe(&signal) {
             let mut effects = self.issues.take_round(&round);
             effects.changes.extend(self.history.add_round(&round));
@@ -171,7 +190,7 @@ impl Engine {
     }
 
     /// Keeps a line before its `effects` are applied, so that it is in the evidence of an issue that it opens.
-    fn take_log_line(&mut self, event: Arc<Event>, source: &Name, mut effects: Effects, lines: &mut Lines) {
+    fn take_log_line(&mut self, event: Arc<Event>, source: &Name, mut effects: Effects, lines: &mut Vec<Arc<Event>>) {
         if let Event::Log(line) = &*event {
             self.history.add_line(&event, &self.issues.locate(line), source);
         }
@@ -183,7 +202,7 @@ impl Engine {
         self.take_line(event, lines);
     }
 
-    fn take_sample(&mut self, sample: Sample, lines: &mut Lines) {
+    fn take_sample(&mut self, sample: Sample, lines: &mut Vec<Arc<Event>>) {
         for essential in self.integrations.essentials(&sample) {
             self.take_line(Event::Metric(essential), lines);
         }
@@ -192,9 +211,9 @@ impl Engine {
         }
     }
 
-    fn take_line(&mut self, event: impl Borrow<Event> + Into<Arc<Event>>, lines: &mut Lines) {
+    fn take_line(&mut self, event: impl Borrow<Event> + Into<Arc<Event>>, lines: &mut Vec<Arc<Event>>) {
         if self.integrations.admit(&[event.borrow()]) || self.additions.needs_lines() {
-            lines.events.push(event.into());
+            lines.push(event.into());
         }
     }
 }
@@ -209,10 +228,5 @@ fn forwarded_sample(signal: &Signal) -> Option<&Sample> {
 
 /// Counts the forwarded samples at the start of `signals` that share the name and resource of `first`.
 fn count_same_metric(first: &Sample, signals: &[Signal]) -> usize {
-    let is_same = |Sample { name, resource, .. }: &&Sample| {
-        Arc::ptr_eq(name, &first.name)
-            && resource.has_same_node(&first.resource)
-            && resource.part == first.resource.part
-    };
-    signals.iter().map_while(forwarded_sample).take_while(is_same).count()
+    signals.iter().map_while(forwarded_sample).take_while(|sample| sample.has_same_metric(first)).count()
 }

@@ -293,6 +293,7 @@ impl Integrations {
             }
             state.log_health();
         }
+        self.all.values_mut().for_each(|state| state.sent_batches.clear());
         (effects, wake)
     }
 

@@ -14,7 +14,7 @@ use tidegate_detect::internal::MissingData;
 use tidegate_detect::{Condition, IssueDetails, Ledger};
 use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity};
 use tidegate_source::{Source, SourceError};
-use tidegate_store::{Change, Mark, StoreError};
+use tidegate_store::{Change, EventBatch, Mark, StoreError};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 
@@ -225,7 +225,8 @@ impl Sources {
         let Some(source) = self.all.get_mut(&source) else { return };
         source.unavailable = None;
         source.last_data_at = Some(now);
-        source.has_covered_lines |= lines.events.iter().any(|line| is_tracked || matches!(**line, Event::Log(_)));
+        let mut events = lines.batches.iter().flat_map(EventBatch::iter);
+        source.has_covered_lines |= events.any(|line| is_tracked || matches!(**line, Event::Log(_)));
     }
 
     /// Passes the position after `lines` to the state, or to the bulk log. `is_behind`: earlier lines are not durable yet.
@@ -234,7 +235,7 @@ impl Sources {
         let position = self.positions.entry(source.name.clone()).or_default();
         position.advance(cursor.clone());
         // A position must not be durable before the lines that it covers.
-        let needs_save = lines.events.is_empty() && !(is_behind && source.has_covered_lines);
+        let needs_save = lines.batches.is_empty() && !(is_behind && source.has_covered_lines);
         if needs_save {
             position.save(&source.name, position.number, cursor);
         } else {

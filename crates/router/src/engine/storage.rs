@@ -17,7 +17,7 @@ use futures_util::FutureExt;
 use tidegate_delivery::{Unsaved, end_of};
 use tidegate_event::Name;
 use tidegate_source::Ack;
-use tidegate_store::{Append, Change, Mark, Position};
+use tidegate_store::{Change, Mark, Position};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -226,8 +226,8 @@ impl Storage {
             let mark = self.stores.bulk_mark();
             self.bulk.start(now, |lines| {
                 let marks = lines.marks.iter().cloned().chain([mark]).collect();
-                let append = Append::new().with_events(lines.events.clone()).with_marks(marks);
-                async move { bulk.append(append).await }.boxed()
+                let batches = lines.batches.clone();
+                async move { bulk.append_batches(batches, marks).await }.boxed()
             });
         }
     }

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::hash::Hash;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use foldhash::fast::RandomState;
@@ -24,6 +25,9 @@ const INSTANCE: &str = "service.instance.id";
 const CUMULATIVE: u64 = 2;
 /// The size of a typical sample, to reserve memory.
 const TYPICAL_BYTES: usize = 128;
+
+/// Consecutive points of one metric, or one other event.
+type Run<'a> = &'a [&'a Delivery];
 
 /// A type of data with its own path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,16 +66,28 @@ impl Signal {
 pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, String>) -> Vec<u8> {
     let mut body = Vec::with_capacity(TYPICAL_BYTES * deliveries.len());
     let mut labels = EncodedLabels::default();
-    let mut nodes = groups(deliveries, origin);
+    let runs: Vec<Run<'_>> = deliveries.chunk_by(|one, next| is_same_metric(one, next)).collect();
+    let mut nodes = groups(&runs, |run| origin(run[0]));
     nodes.sort_unstable_keys();
     // The requests for logs and metrics have the same outer fields.
     for of_node in nodes.into_values() {
+        let first = of_node[0][0];
         Writer(&mut body).message(1, |out| {
-            out.message(1, |out| resource(out, of_node[0], configured));
-            out.message(2, |out| scope(out, &of_node, &replaced_origin(of_node[0], configured), &mut labels));
+            out.message(1, |out| resource(out, first, configured));
+            out.message(2, |out| scope(out, &of_node, &replaced_origin(first, configured), &mut labels));
         });
     }
     body
+}
+
+fn sample(delivery: &Delivery) -> Option<&Sample> {
+    if let Event::Metric(sample) = &*delivery.event { Some(sample) } else { None }
+}
+
+/// Returns whether both are points of one metric. It compares units by address; the grouping joins equal copies.
+fn is_same_metric(one: &Delivery, other: &Delivery) -> bool {
+    let Some((one, other)) = sample(one).zip(sample(other)) else { return false };
+    one.has_same_metric(other) && Arc::ptr_eq(&one.unit, &other.unit) && one.kind == other.kind
 }
 
 /// Returns the items of each key, in the order of their first items.
@@ -119,24 +135,21 @@ fn replaced_origin<'a>(delivery: &'a Delivery, configured: &BTreeMap<String, Str
     replaced.filter_map(|(_, name, value)| Some((name, value?))).collect()
 }
 
-fn scope<'a>(
-    out: &mut Writer<'_>,
-    deliveries: &[&'a Delivery],
-    origin: &[(&str, &str)],
-    labels: &mut EncodedLabels<'a>,
-) {
+fn scope<'a>(out: &mut Writer<'_>, runs: &[Run<'a>], origin: &[(&str, &str)], labels: &mut EncodedLabels<'a>) {
     out.message(1, |out| out.text(1, "tidegate"));
-    let mut samples = Vec::with_capacity(deliveries.len());
-    for delivery in deliveries {
+    let mut metrics = Vec::with_capacity(runs.len());
+    for run in runs {
+        let delivery = run[0];
         match &*delivery.event {
             Event::Log(line) => Record::of_line(line).write(out, delivery),
             Event::Issue(issue) => Record::of_issue(issue).write(out, delivery),
             Event::Notification(notification) => Record::of_notification(notification).write(out, delivery),
-            Event::Metric(sample) => samples.push(sample),
+            Event::Metric(sample) => metrics.push((identity(sample), *run)),
         }
     }
-    for of_metric in groups(&samples, identity).into_values() {
-        out.message(2, |out| metric(out, &of_metric, origin, labels));
+    for (identity, runs) in groups(&metrics, |(identity, _)| identity) {
+        let samples = runs.iter().flat_map(|(_, run)| *run).copied().filter_map(sample);
+        out.message(2, |out| metric(out, identity, samples, origin, labels));
     }
 }
 
@@ -235,8 +248,13 @@ fn identity(sample: &Sample) -> (&str, &str, bool) {
     (&sample.name, &sample.unit, sample.kind == Some(SampleKind::Counter))
 }
 
-fn metric<'a>(out: &mut Writer<'_>, samples: &[&'a Sample], origin: &[(&str, &str)], labels: &mut EncodedLabels<'a>) {
-    let (name, unit, is_counter) = identity(samples[0]);
+fn metric<'a>(
+    out: &mut Writer<'_>,
+    (name, unit, is_counter): (&str, &str, bool),
+    samples: impl Iterator<Item = &'a Sample>,
+    origin: &[(&str, &str)],
+    labels: &mut EncodedLabels<'a>,
+) {
     out.text(1, name);
     if prometheus::may_have_unit(name, unit) {
         out.text(3, unit);

@@ -159,8 +159,8 @@ impl Sink for OtlpSink {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        let indices_of = |signal| (0..batch.len()).filter(|index| Signal::of(&batch[*index].event) == signal).collect();
-        let mut requests: VecDeque<(Signal, Vec<usize>)> = Signal::ALL.map(|one| (one, indices_of(one))).into();
+        let (logs, metrics) = (0..batch.len()).partition(|index| Signal::of(&batch[*index].event) == Signal::Logs);
+        let mut requests: VecDeque<(Signal, Vec<usize>)> = [(Signal::Logs, logs), (Signal::Metrics, metrics)].into();
         requests.retain(|(_, indices)| !indices.is_empty());
         let start = self.clock.steady_time();
         while let Some((signal, mut indices)) = requests.pop_front() {

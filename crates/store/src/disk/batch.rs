@@ -9,8 +9,7 @@ use super::decode::{Names, decode};
 use super::encode::encode;
 use super::frame::{ALIGNMENT, FrameHeader, FrameKind, HEADER, Location};
 use super::view::FrameStart;
-use crate::recent::SizedEvent;
-use crate::{Append, Mark, StoreError, StoreErrorKind};
+use crate::{EventBatch, Mark, StoreError, StoreErrorKind};
 
 /// A frame ends after this many bytes. Readers load whole frames, so this and the largest event limit their memory.
 const FRAME_BYTES: usize = 64 * 1024;
@@ -29,17 +28,16 @@ pub(super) struct Batch {
     frames: Vec<(usize, FrameHeader)>,
     /// The offset in the segment.
     start: u64,
-    pub(super) events: Vec<SizedEvent>,
+    pub(super) events: Vec<EventBatch>,
     pub(super) marks: Vec<Mark>,
 }
 
 impl Batch {
-    /// Encodes `append`. Reuses the memory of `buffer`.
-    pub(super) fn new(append: Append, mut buffer: Vec<u8>) -> Result<Self, StoreError> {
+    /// Encodes events and marks. Reuses the memory of `buffer`.
+    pub(super) fn new(events: Vec<EventBatch>, marks: Vec<Mark>, mut buffer: Vec<u8>) -> Result<Self, StoreError> {
         buffer.clear();
-        buffer.reserve(HEADER + TYPICAL_EVENT * append.events.len());
-        let events = append.events.into_iter().map(SizedEvent::new).collect();
-        let mut batch = Self { bytes: buffer, frames: Vec::new(), start: 0, events, marks: append.marks };
+        let mut batch = Self { bytes: buffer, frames: Vec::new(), start: 0, events, marks };
+        batch.bytes.reserve(HEADER + TYPICAL_EVENT * batch.count());
         batch.encode()?;
         Ok(batch)
     }
@@ -48,7 +46,7 @@ impl Batch {
         let mut start = begin_frame(&mut self.bytes, &self.marks);
         let mut count: u16 = 0;
         let mut labels = EncodedLabels::default();
-        for event in &self.events {
+        for event in self.events.iter().flat_map(EventBatch::iter) {
             if count == u16::MAX || (count > 0 && self.bytes.len() - start >= FRAME_BYTES) {
                 self.frames.push(end_frame(&mut self.bytes, start, count)?);
                 start = begin_frame(&mut self.bytes, &[]);
@@ -56,7 +54,7 @@ impl Batch {
             }
             let at = self.bytes.len();
             self.bytes.extend_from_slice(&[0; LENGTH]);
-            encode(event.event(), &mut self.bytes, &mut labels);
+            encode(event, &mut self.bytes, &mut labels);
             let length = u32::try_from(self.bytes.len() - at - LENGTH).map_err(|_| too_large(self.bytes.len()))?;
             self.bytes[at..at + LENGTH].copy_from_slice(&length.to_le_bytes());
             count += 1;
@@ -72,6 +70,11 @@ impl Batch {
             header.ends = true;
         }
         Ok(())
+    }
+
+    /// The number of events.
+    pub(super) fn count(&self) -> usize {
+        self.events.iter().map(EventBatch::len).sum()
     }
 
     /// The size in a segment.
@@ -178,13 +181,12 @@ mod tests {
     #[test]
     fn each_frame_with_shared_labels_can_be_decoded_alone() {
         let labels = ["a", "b"].map(|letter| Labels::from_iter([("queue", letter.repeat(FRAME_BYTES / 3))]));
-        let mut append = Append::new();
+        let mut expected = Vec::new();
         for (value, labels) in (0..8).zip(labels.iter().cycle()) {
             let sample = Sample::new("length", Resource::new(), f64::from(value), "1", DateTime::UNIX_EPOCH).unwrap();
-            append.events.push(Arc::new(sample.with_labels(labels.clone()).into()));
+            expected.push(Arc::new(sample.with_labels(labels.clone()).into()));
         }
-        let expected = append.events.clone();
-        let batch = Batch::new(append, Vec::new()).unwrap();
+        let batch = Batch::new(EventBatch::divide(expected.clone()), Vec::new(), Vec::new()).unwrap();
         assert_eq!(batch.frames.len(), 3);
 
         let mut decoded = Vec::new();

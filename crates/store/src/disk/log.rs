@@ -9,13 +9,13 @@ use tokio::sync::oneshot;
 use super::batch::Batch;
 use super::error::io_error;
 use super::options::{DiskLogOptions, SizeLimit};
-use super::queue::{AppendRequest, ReadRequest, Request, Shared, stopped};
+use super::queue::{AppendRequest, Appended, ReadRequest, Request, Shared, stopped};
 use super::reader::Reader;
 use super::recover::{Recovered, recover};
 use super::view::Lookup;
 use super::writer::Writer;
 use super::{Files, Folder};
-use crate::{Append, Chunk, EventLog, Mark, Position, StoreError, StoreErrorKind};
+use crate::{Append, BatchChunk, Chunk, EventBatch, EventLog, Mark, Position, StoreError, StoreErrorKind};
 
 /// An [`EventLog`] in a folder. The [module](crate::disk) describes how it works.
 ///
@@ -113,17 +113,25 @@ pub(super) fn open_folder(dir: &Path) -> Result<Folder, StoreError> {
 #[async_trait]
 impl EventLog for DiskLog {
     async fn append(&self, append: Append) -> Result<Position, StoreError> {
-        if append.is_empty() {
+        self.append_batches(EventBatch::divide(append.events), append.marks).await
+    }
+
+    async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
+        self.read_batches(from, max_bytes).await.map(Chunk::from)
+    }
+
+    async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+        if batches.iter().all(EventBatch::is_empty) && marks.is_empty() {
             return Ok(self.shared.lock().view.recent.end());
         }
         let buffer = self.shared.lock().spare_buffer();
-        let batch = Batch::new(append, buffer)?;
+        let batch = Batch::new(batches, marks, buffer)?;
         let (reply, response) = oneshot::channel();
         let cancelled = {
             let mut state = self.shared.lock();
             let held = state.expected_bytes();
             if let SizeLimit::RefuseAppends(limit) = self.limit
-                && !batch.events.is_empty()
+                && batch.count() > 0
                 && held > 0
                 && held + batch.len() > limit
             {
@@ -134,10 +142,12 @@ impl EventLog for DiskLog {
         };
         self.shared.write_requested.notify_one();
         drop(cancelled);
-        response.await.map_err(|_| stopped())?
+        let Appended { end, evicted } = response.await.map_err(|_| stopped())??;
+        drop(evicted);
+        Ok(end)
     }
 
-    async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
+    async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
         loop {
             // Created before the log is read, so that an append in between is not missed.
             let appended = self.shared.appended.notified();
@@ -161,7 +171,7 @@ impl EventLog for DiskLog {
             self.shared.read_requested.notify_one();
             // `None` if the events have been removed in the meantime.
             if let Some(chunk) = response.await.map_err(|_| stopped())?? {
-                return Ok(Chunk { lost: lost + chunk.lost, ..chunk });
+                return Ok(BatchChunk { lost: lost + chunk.lost, ..chunk });
             }
         }
     }

@@ -8,7 +8,7 @@ use tokio::sync::{Notify, oneshot};
 use super::File;
 use super::batch::Batch;
 use super::view::View;
-use crate::{Chunk, Position, StoreError, StoreErrorKind};
+use crate::{BatchChunk, EventBatch, Position, StoreError, StoreErrorKind};
 
 /// Cancelled requests are removed when a queue has reached this length or this size.
 const PRUNE_REQUESTS: usize = 1024;
@@ -23,7 +23,14 @@ const SPARE_BUFFER_BYTES: usize = 1024 * 1024;
 #[derive(Debug)]
 pub(super) struct AppendRequest {
     pub(super) batch: Batch,
-    pub(super) reply: oneshot::Sender<Result<Position, StoreError>>,
+    pub(super) reply: oneshot::Sender<Result<Appended, StoreError>>,
+}
+
+#[derive(Debug)]
+pub(super) struct Appended {
+    pub(super) end: Position,
+    /// The events that have left the cache. The appender frees them, because that is faster on the thread that creates events.
+    pub(super) evicted: Vec<EventBatch>,
 }
 
 /// A request to the writer.
@@ -55,7 +62,7 @@ impl Request {
 pub(super) struct ReadRequest {
     pub(super) number: u64,
     pub(super) max_bytes: usize,
-    pub(super) reply: oneshot::Sender<Result<Option<Chunk>, StoreError>>,
+    pub(super) reply: oneshot::Sender<Result<Option<BatchChunk>, StoreError>>,
 }
 
 #[derive(Debug)]

@@ -14,7 +14,7 @@ use super::segment::name_of;
 use super::view::{FrameStart, ReadPlan, add_to_index};
 use super::walk::{Found, Walk};
 use super::{File, Files};
-use crate::{Chunk, Position, StoreError};
+use crate::{BatchChunk, Chunk, Position, StoreError};
 
 #[derive(Debug)]
 pub(super) struct Reader {
@@ -48,7 +48,7 @@ impl Reader {
         }
     }
 
-    fn read(&mut self, request: &ReadRequest) -> Result<Option<Chunk>, StoreError> {
+    fn read(&mut self, request: &ReadRequest) -> Result<Option<BatchChunk>, StoreError> {
         let Some(plan) = self.shared.lock().view.plan(request.number) else { return Ok(None) };
         let name = name_of(plan.segment);
         let path = self.files.path(&name);
@@ -84,7 +84,7 @@ impl Reader {
                 segment.index(frame);
             }
         }
-        Ok(Some(Chunk { events, next: Position::new(next), lost }))
+        Ok(Some(Chunk { events, next: Position::new(next), lost }.into()))
     }
 
     fn open(&self, segment: u64, name: &str) -> io::Result<Arc<dyn File>> {

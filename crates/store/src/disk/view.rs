@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use crate::marks::Marks;
-use crate::recent::{RecentEvents, SizedEvent};
-use crate::{Chunk, Position};
+use crate::recent::RecentEvents;
+use crate::{BatchChunk, EventBatch, Position};
 
 /// The minimum distance in bytes between two indexed frames of a segment.
 const INDEX_INTERVAL: u64 = 64 * 1024;
@@ -59,7 +59,7 @@ pub(super) fn add_to_index(index: &mut Vec<FrameStart>, frame: FrameStart) {
 /// The result of a read.
 #[derive(Debug)]
 pub(super) enum Lookup {
-    Chunk(Chunk),
+    Chunk(BatchChunk),
     /// The events from `number` on have to be read from the disk. `lost` events before them are gone.
     OnDisk {
         number: u64,
@@ -138,7 +138,7 @@ impl View {
 
     /// Adds events that are durable now. `end` is the new end of the last segment. Returns the events that leave the
     /// cache.
-    pub(super) fn publish(&mut self, events: Vec<SizedEvent>, end: u64) -> Vec<SizedEvent> {
+    pub(super) fn publish(&mut self, events: Vec<EventBatch>, end: u64) -> Vec<EventBatch> {
         if let Some(last) = self.segments.back_mut() {
             self.unreleased_bytes += end.saturating_sub(last.end);
             last.end = end;
@@ -157,7 +157,7 @@ impl View {
 
     /// Removes the oldest segment if it is released, or if all segments take more than `max_bytes`. Never removes the
     /// last one. Returns the number of the segment and the events that leave the cache.
-    pub(super) fn remove_oldest(&mut self, max_bytes: u64) -> Option<(u64, Vec<SizedEvent>)> {
+    pub(super) fn remove_oldest(&mut self, max_bytes: u64) -> Option<(u64, Vec<EventBatch>)> {
         if self.segments.len() < 2 || !(self.has_released_segment() || self.bytes() > max_bytes) {
             return None;
         }

@@ -7,7 +7,7 @@ use super::Files;
 use super::error::io_error;
 use super::frame::Location;
 use super::options::{DiskLogOptions, SizeLimit};
-use super::queue::{AppendRequest, Request, Shared, State, stopped};
+use super::queue::{AppendRequest, Appended, Request, Shared, State, stopped};
 use super::segment::{ActiveSegment, SegmentHeader, create, name_of};
 use super::view::Segment;
 use crate::StoreError;
@@ -124,7 +124,7 @@ impl Writer {
         for AppendRequest { batch, .. } in appends.iter_mut() {
             batch.place(at, active.end, number);
             at.offset += batch.len();
-            number += batch.events.len() as u64;
+            number += batch.count() as u64;
         }
         if let [alone] = &appends[..] {
             active.write(&alone.batch.bytes)?;
@@ -166,7 +166,6 @@ impl Writer {
     /// Shows durable appends to the readers and answers them.
     fn publish(&mut self, appends: Vec<AppendRequest>, end: u64) {
         let mut replies = Vec::with_capacity(appends.len());
-        let mut dropped = Vec::new();
         {
             let mut state = self.shared.lock();
             state.writing_bytes = 0;
@@ -177,14 +176,13 @@ impl Writer {
                     batch.frames().for_each(|frame| last.index(frame));
                 }
                 state.view.marks.merge(batch.marks);
-                dropped.push(state.view.publish(batch.events, end));
+                let evicted = state.view.publish(batch.events, end);
                 state.reuse(batch.bytes);
-                replies.push((reply, state.view.recent.end()));
+                replies.push((reply, Appended { end: state.view.recent.end(), evicted }));
             }
         }
-        drop(dropped);
-        for (reply, end) in replies {
-            let _ = reply.send(Ok(end));
+        for (reply, appended) in replies {
+            let _ = reply.send(Ok(appended));
         }
         self.shared.appended.notify_waiters();
         if let SizeLimit::DropOldest(_) = self.options.limit

@@ -2,7 +2,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
 use tidegate_base::Random;
-use tidegate_store::{Append, Change, Chunk, EventLog, Mark, Position, Space, StateStore, StoreError};
+use tidegate_store::{
+    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, Mark, Position, Space, StateStore, StoreError,
+};
 
 use super::Crash;
 use crate::shared::Shared;
@@ -80,6 +82,14 @@ impl<L: EventLog> EventLog for CrashingLog<L> {
         let chunk = self.log.read(from, max_bytes).await;
         self.process.crash.yielding(0).await;
         chunk
+    }
+
+    async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+        self.append(Append::of_batches(&batches, marks)).await
+    }
+
+    async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
+        self.read(from, max_bytes).await.map(BatchChunk::from)
     }
 
     async fn release(&self, before: Position) -> Result<(), StoreError> {

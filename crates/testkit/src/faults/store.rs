@@ -4,7 +4,10 @@ use std::fmt;
 use async_trait::async_trait;
 use bytes::Bytes;
 use tidegate_base::Random;
-use tidegate_store::{Append, Change, Chunk, EventLog, Mark, Position, Space, StateStore, StoreError, StoreErrorKind};
+use tidegate_store::{
+    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, Mark, Position, Space, StateStore, StoreError,
+    StoreErrorKind,
+};
 
 use crate::shared::{Chance, Shared};
 
@@ -122,6 +125,14 @@ impl<L: EventLog> EventLog for FaultyLog<L> {
 
     async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {
         self.log.read(from, max_bytes).await
+    }
+
+    async fn append_batches(&self, batches: Vec<EventBatch>, marks: Vec<Mark>) -> Result<Position, StoreError> {
+        self.append(Append::of_batches(&batches, marks)).await
+    }
+
+    async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
+        self.read(from, max_bytes).await.map(BatchChunk::from)
     }
 
     async fn release(&self, before: Position) -> Result<(), StoreError> {

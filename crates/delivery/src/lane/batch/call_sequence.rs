@@ -17,17 +17,18 @@ impl BatchLane {
     #[doc(hidden)]
     pub fn extend_series(&mut self, gate: &Gate, now: DateTime<Utc>) -> Option<(Ticket, Vec<Delivery>)> {
         let is_allowed = self.profile.batch_concurrency() == 1 && gate.is_unrestricted();
-        let has_room = self.bytes - self.free_bytes < SEQUENCE_BYTES && self.repeats() <= MAX_REPEATS;
-        let is_ready = self.has_full_batch() && self.items.front()?.retry_at.is_none();
+        let has_room = self.bytes - self.queue.bytes() < SEQUENCE_BYTES && self.repeats() <= MAX_REPEATS;
+        let is_ready = self.has_full_batch() && self.queue.front()?.state.retry_at.is_none();
         (is_allowed && has_room && is_ready).then(|| self.take_batch(now))
     }
 
-    /// Returns whether enough items wait for the next calls, so that reading more would only take memory.
+    /// Returns whether enough events wait for the next calls, so that reading more would only take memory.
     #[doc(hidden)]
     pub fn has_read_ahead(&self) -> bool {
         let calls = self.profile.batch_bytes().saturating_mul(self.profile.batch_concurrency());
-        // Items that wait for a retry must not keep later ones out.
-        self.free_bytes >= calls.max(SEQUENCE_BYTES) && self.items.front().is_some_and(|item| item.retry_at.is_none())
+        // Events that wait for a retry must not keep later ones out.
+        self.queue.bytes() >= calls.max(SEQUENCE_BYTES)
+            && self.queue.front().is_some_and(|run| run.state.retry_at.is_none())
     }
 
     /// Records the results of a sequence. The batches of `unsent` wait again, without a failed attempt.
@@ -40,8 +41,8 @@ impl BatchLane {
         now: DateTime<Utc>,
     ) {
         for ticket in unsent.iter().rev() {
-            let items = self.tickets.remove(ticket).unwrap_or_default();
-            self.put_back(items);
+            let batch = self.tickets.remove(ticket).unwrap_or_default();
+            self.queue.put_back(batch.into_runs());
         }
         for (index, (ticket, result)) in results.into_iter().enumerate() {
             if index > 0 {

@@ -10,7 +10,7 @@ use tidegate_sink::Reason;
 use tidegate_store::Position;
 
 use super::BatchLane;
-use super::items::Item;
+use super::run::{Origin, Run};
 use crate::lane::{Gate, later};
 
 /// The integration is failing after this number of rejected lines in a row.
@@ -76,72 +76,72 @@ impl BatchLane {
         self.search.is_blocked = false;
         if self.search.retry_at.take().is_some() {
             self.held_until = None;
-            for item in self.items.iter_mut().filter(|item| item.rejection.is_some()) {
-                item.retry_at = Some(now);
+            for state in self.queue.states_mut().filter(|state| state.rejection.is_some()) {
+                state.retry_at = Some(now);
             }
         }
     }
 
     /// Decides on the lines that one call has rejected. Returns those to send again.
-    pub(super) fn judge(&mut self, rejected: Vec<(Item, Reason)>, gate: &mut Gate, now: DateTime<Utc>) -> Vec<Item> {
-        let Some((first, reason)) = rejected.first() else { return Vec::new() };
+    pub(super) fn judge(&mut self, rejected: Vec<(Run, &Reason)>, gate: &mut Gate, now: DateTime<Utc>) -> Vec<Run> {
+        let Some(&(ref first, reason)) = rejected.first() else { return Vec::new() };
         // The newest line is the most likely to pass.
-        let has_newest = self.items.back().is_none_or(|last| last.position < first.position);
+        let has_newest = self.queue.back().is_none_or(|run| run.last() < first.first());
         let is_worth_halving = self.is_invalid(first) || has_newest || self.search.in_a_row < HALVED_BELOW;
         if rejected.len() > 1 && is_worth_halving && self.search.take_halving(now) {
-            return self.halve(rejected.into_iter().map(|(item, _)| item).collect(), now);
+            return self.halve(rejected.into_iter().map(|(line, _)| line).collect(), now);
         }
-        let reason = reason.clone();
         // Old lines that fill the buffer would keep out the newer ones, which may be valid.
         let is_filling = self.bytes > self.policy.buffer_bytes / 2;
         self.search.is_blocked |= self.search.in_a_row >= FAILING_FROM && is_filling;
         // Lines that were not halved may be valid, so they wait for the next halvings while there is room.
         let may_give_up = rejected.len() == 1 || is_filling;
         let mut waiting = Vec::new();
-        for (mut item, reason) in rejected {
-            let is_old = item.offered_at - item.event.at() > OLD;
-            if (may_give_up && self.is_invalid(&item)) || (self.search.is_blocked && is_old) {
-                self.finish(&item, Some(reason), now);
+        for (mut line, reason) in rejected {
+            let is_old = line.events().iter().all(|event| line.state.offered_at - event.at() > OLD);
+            if (may_give_up && self.is_invalid(&line)) || (self.search.is_blocked && is_old) {
+                self.finish(&line, Some(reason), now);
             } else {
-                self.postpone(&mut item, now);
-                waiting.push(item);
+                self.postpone(&mut line, now);
+                waiting.push(line);
             }
         }
         if self.search.in_a_row >= FAILING_FROM {
-            gate.record_rejections(&reason, now);
+            gate.record_rejections(reason, now);
             // Once all lines were tried, new ones wait too, so that the order is kept.
-            if !waiting.is_empty() && self.items.back().is_none_or(|last| last.retry_at > Some(now)) {
+            if !waiting.is_empty() && self.queue.back().is_none_or(|last| last.state.retry_at > Some(now)) {
                 self.held_until = self.held_until.max(self.search.retry_at);
             }
         }
         waiting
     }
 
-    fn halve(&mut self, mut items: Vec<Item>, now: DateTime<Utc>) -> Vec<Item> {
-        let size = items.len().div_ceil(2);
-        for half in items.chunks_mut(size) {
+    fn halve(&mut self, mut lines: Vec<Run>, now: DateTime<Utc>) -> Vec<Run> {
+        let size = lines.len().div_ceil(2);
+        for half in lines.chunks_mut(size) {
             self.search.last_half = self.search.last_half.checked_add(1).unwrap_or(1);
-            for item in half {
-                item.retry_at = Some(now);
-                item.rejection = item.rejection.map(|known| Rejection { half: self.search.last_half, ..known });
+            for line in half {
+                line.state.retry_at = Some(now);
+                line.state.rejection =
+                    line.state.rejection.map(|known| Rejection { half: self.search.last_half, ..known });
             }
         }
-        items
+        lines
     }
 
-    fn postpone(&mut self, item: &mut Item, now: DateTime<Utc>) {
+    fn postpone(&mut self, line: &mut Run, now: DateTime<Utc>) {
         self.search.retry_at.take_if(|at| *at <= now);
-        item.retry_at = Some(*self.search.retry_at.get_or_insert(later(now, WAIT)));
-        let have_others_passed = self.is_invalid(item);
-        if let Some(rejection) = &mut item.rejection {
+        line.state.retry_at = Some(*self.search.retry_at.get_or_insert(later(now, WAIT)));
+        let have_others_passed = self.is_invalid(line);
+        if let Some(rejection) = &mut line.state.rejection {
             self.search.in_a_row += usize::from(!rejection.has_waited && !have_others_passed);
             rejection.has_waited = true;
             rejection.half = 0;
         }
     }
 
-    fn is_invalid(&self, item: &Item) -> bool {
-        let was_letter = item.again.is_some_and(|id| self.again.has(id));
-        was_letter || item.rejection.is_some_and(|rejection| self.search.accepted_to > rejection.proof_from)
+    fn is_invalid(&self, line: &Run) -> bool {
+        let was_letter = matches!(line.state.origin, Origin::DeadLetter(id) if self.again.has(id));
+        was_letter || line.state.rejection.is_some_and(|rejection| self.search.accepted_to > rejection.proof_from)
     }
 }

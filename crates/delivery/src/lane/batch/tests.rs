@@ -5,6 +5,7 @@ mod batching;
 mod bounds;
 mod cursor;
 mod outcomes;
+mod runs;
 
 use std::collections::BTreeMap;
 

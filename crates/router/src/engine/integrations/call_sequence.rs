@@ -22,6 +22,7 @@ pub(super) struct Sent {
 pub(super) struct CallSequence {
     pub(super) sent: Vec<Sent>,
     pub(super) unsent: Vec<Ticket>,
+    pub(super) batches: Vec<Vec<Delivery>>,
 }
 
 impl CallSequence {
@@ -29,10 +30,10 @@ impl CallSequence {
     pub(super) async fn send(sink: &SinkCaller, batches: Vec<(Ticket, Vec<Delivery>)>) -> Self {
         let start = Instant::now();
         let mut sent = Vec::with_capacity(batches.len());
-        let mut batches = batches.into_iter();
-        for (ticket, batch) in batches.by_ref() {
+        let (mut tickets, batches): (Vec<_>, Vec<_>) = batches.into_iter().unzip();
+        for (&ticket, batch) in tickets.iter().zip(&batches) {
             let began = Instant::now();
-            let result = sink.deliver(&batch).await;
+            let result = sink.deliver(batch).await;
             let accepted = result.iter().flatten().take_while(|outcome| matches!(outcome, Outcome::Accepted(_)));
             let is_accepted = accepted.count() >= batch.len();
             sent.push(Sent { ticket, result, duration: began.elapsed() });
@@ -40,7 +41,7 @@ impl CallSequence {
                 break;
             }
         }
-        Self { sent, unsent: batches.map(|(ticket, _)| ticket).collect() }
+        Self { unsent: tickets.split_off(sent.len()), sent, batches }
     }
 
     /// Returns how many calls fit into the next sequence, at the speed of this one.

@@ -22,24 +22,28 @@ impl Results {
         duration: Duration,
         now: DateTime<Utc>,
     ) -> bool {
-        self.calls.add(result, duration);
-        let before = self.delivered;
-        match result {
-            Ok(outcomes) => outcomes.iter().for_each(|outcome| self.add_outcome(outcome, now)),
-            Err(error) => self.last_error = Some((now, error.words())),
+        let outcomes = result.as_deref().unwrap_or_default();
+        let leading = outcomes.iter().take_while(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        // This is empty after most calls.
+        let rest = &outcomes[leading..];
+        self.calls.add(result.is_ok().then_some(rest), duration);
+        let error = result.as_ref().err().map(SinkError::words).or_else(|| rest.iter().rev().find_map(describe));
+        if let Some(error) = error {
+            self.last_error = Some((now, error));
         }
-        self.delivered > before
+        let accepted = leading + rest.iter().filter(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        self.delivered += accepted as u64;
+        if accepted > 0 {
+            self.last_success = Some(now);
+        }
+        accepted > 0
     }
+}
 
-    fn add_outcome(&mut self, outcome: &Outcome, now: DateTime<Utc>) {
-        match outcome {
-            Outcome::Accepted(_) => {
-                self.delivered += 1;
-                self.last_success = Some(now);
-            }
-            Outcome::Rejected(reason) => self.last_error = Some((now, format!("rejected: {reason}"))),
-            Outcome::Failed(error) => self.last_error = Some((now, error.words())),
-            Outcome::Untouched => {}
-        }
+fn describe(outcome: &Outcome) -> Option<String> {
+    match outcome {
+        Outcome::Rejected(reason) => Some(format!("rejected: {reason}")),
+        Outcome::Failed(error) => Some(error.words()),
+        Outcome::Accepted(_) | Outcome::Untouched => None,
     }
 }

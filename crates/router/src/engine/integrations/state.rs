@@ -11,7 +11,7 @@ use tidegate_delivery::{
 };
 use tidegate_event::{IssueKey, Name, Severity};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
-use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
+use tidegate_store::{BatchChunk, Change, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
@@ -45,7 +45,7 @@ pub(super) enum TaskResult {
     /// Calls with logs and metrics.
     Lines(CallSequence),
     /// With the position from which the chunk was read.
-    Read(Position, Result<Chunk, StoreError>),
+    Read(Position, Result<BatchChunk, StoreError>),
     Probed(Result<Probe, SinkError>),
     Replay(Result<Replayed, StoreError>),
 }
@@ -82,6 +82,8 @@ pub(super) struct IntegrationState {
     batch_saved_with: Option<u64>,
     /// The most batches in the next call sequence.
     sequence_length: usize,
+    /// The batches of ended calls. They are freed after the next call has started, so that the sink does not wait for that.
+    pub(super) sent_batches: Vec<Vec<Delivery>>,
     /// Whether its service has accepted an event with the present settings, and has not begun to reject all events since.
     pub(super) has_accepted: bool,
     pub(super) results: Results,
@@ -119,6 +121,7 @@ impl IntegrationState {
             closes: None,
             batch_saved_with: None,
             sequence_length: 1,
+            sent_batches: Vec::new(),
             has_accepted: false,
             results: Results::default(),
             series: SeriesCount::default(),
@@ -284,7 +287,7 @@ impl IntegrationState {
         let from = batch.position();
         let max_bytes = batch.room().min(READ_BYTES);
         self.reading = Some(self.spawn(tasks, async move {
-            let chunk = bulk.read(from, max_bytes).await;
+            let chunk = bulk.read_batches(from, max_bytes).await;
             if chunk.is_err() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
@@ -327,6 +330,7 @@ impl IntegrationState {
             }
             TaskResult::Lines(sequence) => {
                 self.sequence_length = sequence.next_length();
+                self.sent_batches = sequence.batches;
                 for Sent { result, duration, .. } in &sequence.sent {
                     self.has_accepted |= self.results.add(result, *duration, now) && !is_former;
                 }
@@ -353,14 +357,16 @@ impl IntegrationState {
         changes
     }
 
-    fn finish_read(&mut self, from: Position, chunk: Result<Chunk, StoreError>, now: DateTime<Utc>) {
+    fn finish_read(&mut self, from: Position, chunk: Result<BatchChunk, StoreError>, now: DateTime<Utc>) {
         self.reading = None;
         let name = self.integration.name();
         // A replay may have moved the lane meanwhile.
         let Some(batch) = self.batch.as_mut().filter(|batch| batch.position() == from) else { return };
         match chunk {
             Ok(chunk) => {
-                chunk.events.iter().for_each(|(position, event)| batch.offer(*position, event, now));
+                for (first, events) in chunk.batches {
+                    batch.offer_batch(first, events, now);
+                }
                 batch.advance(chunk.next, chunk.lost);
                 if chunk.lost > 0 {
                     tracing::error!(integration = %name, lost = chunk.lost,

@@ -1,9 +1,7 @@
-use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_event::Event;
 use tidegate_source::Ack;
-use tidegate_store::Mark;
+use tidegate_store::{EventBatch, Mark};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
@@ -20,7 +18,7 @@ const WRITE_BYTES: usize = 1 << 20;
 /// Logs and metrics for the bulk log, and everything that is complete once they are durable.
 #[derive(Default)]
 pub(crate) struct Lines {
-    pub(crate) events: Vec<Arc<Event>>,
+    pub(crate) batches: Vec<EventBatch>,
     /// The positions of the sources.
     pub(crate) marks: Vec<Mark>,
     pub(super) bytes: usize,
@@ -41,14 +39,14 @@ impl Lines {
 
     /// Computes the size and the time of the write, once all lines of an input are added.
     pub(super) fn finish(&mut self) {
-        self.bytes = self.events.iter().map(|event| event.size_bytes()).sum();
-        if self.events.is_empty() {
+        self.bytes = self.batches.iter().map(EventBatch::bytes).sum();
+        if self.batches.is_empty() {
             // The rest takes no memory.
             self.permits.clear();
         }
         let is_awaited = !self.marks.is_empty() || !self.acks.is_empty() || !self.paced.is_empty();
         let delay = if is_awaited { Duration::ZERO } else { WRITE_DELAY };
-        self.due = (!self.events.is_empty() || !self.marks.is_empty()).then(|| Instant::now() + delay);
+        self.due = (!self.batches.is_empty() || !self.marks.is_empty()).then(|| Instant::now() + delay);
     }
 
     /// Ends the delay of the write.
@@ -65,7 +63,7 @@ impl Lines {
 
 impl Batch for Lines {
     fn absorb(&mut self, later: Self) {
-        self.events.extend(later.events);
+        self.batches.extend(later.batches);
         self.marks.retain(|mark| later.marks.iter().all(|later| later.name != mark.name));
         self.marks.extend(later.marks);
         self.bytes += later.bytes;

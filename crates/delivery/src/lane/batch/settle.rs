@@ -1,0 +1,119 @@
+//! Applies the result of a call to the events of a batch lane.
+
+use chrono::{DateTime, Utc};
+use tidegate_sink::{Outcome, Reason, SinkError};
+
+use super::BatchLane;
+use super::queue::Queue;
+use super::run::{Origin, Run};
+use crate::lane::gate::Payload;
+use crate::lane::outcomes::Outcomes;
+use crate::lane::{DeadLetter, Gate, Ticket, later};
+
+impl BatchLane {
+    /// Records the result of a delivery.
+    pub fn settle(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Vec<Outcome>, SinkError>,
+        gate: &mut Gate,
+        now: DateTime<Utc>,
+    ) {
+        let cursor = self.cursor();
+        let Some(batch) = self.tickets.remove(&ticket) else { return };
+        let is_rejection_final = !gate.checks_rejections() || self.profile.has_exact_rejections();
+        let outcomes = Outcomes::new(result, batch.len(), Payload::Bulk, is_rejection_final, gate, now);
+        let rejection = batch.front().map(|run| self.search.first_rejection(run.first()));
+        let mut last_accepted = None;
+        let mut rejected = Vec::new();
+        // Events that fail together are retried together.
+        let mut together = None;
+        let mut failed = Vec::new();
+        for (mut run, outcome) in split_by_outcome(batch, &outcomes.all) {
+            let at = match outcome {
+                Outcome::Accepted(_) => {
+                    last_accepted = Some(run.last());
+                    self.finish(&run, None, now);
+                    continue;
+                }
+                Outcome::Rejected(reason) if is_rejection_final => {
+                    self.finish(&run, Some(reason), now);
+                    continue;
+                }
+                Outcome::Rejected(reason) => {
+                    run.state.rejection = run.state.rejection.or(rejection);
+                    rejected.push((run.detached(), reason));
+                    continue;
+                }
+                Outcome::Failed(error) => {
+                    run.state.maybe_applied |= error.kind().may_have_applied();
+                    run.state.failures = run.state.failures.saturating_add(u32::from(error.kind().backs_off()));
+                    // For wrong credentials, only the gate waits.
+                    if error.kind().backs_off() {
+                        let retry_at = || later(now, gate.event_wait(run.state.failures, error, Payload::Bulk, now));
+                        *together.get_or_insert_with(retry_at)
+                    } else {
+                        now
+                    }
+                }
+                // If the sink accepted a part of the batch, the rest follows at once. Otherwise it has to wait, or the
+                // sink would be called without end.
+                Outcome::Untouched => {
+                    if outcomes.is_answered {
+                        now
+                    } else {
+                        *together.get_or_insert_with(|| later(now, gate.wait(1)))
+                    }
+                }
+            };
+            run.state.retry_at = Some(at);
+            failed.push(run.detached());
+        }
+        if let Some(last) = last_accepted {
+            self.note_accepted(last, now);
+        }
+        if !outcomes.is_answered {
+            self.held_until = self.held_until.max(together);
+        }
+        self.queue.put_back(failed);
+        let again = self.judge(rejected, gate, now);
+        self.queue.put_back(again);
+        if self.cursor() != cursor {
+            self.passed = 0;
+        }
+    }
+
+    pub(super) fn finish(&mut self, run: &Run, rejected: Option<&Reason>, now: DateTime<Utc>) {
+        self.bytes -= run.bytes();
+        self.passed += run.len();
+        let letter = if let Origin::DeadLetter(id) = run.state.origin { self.again.settled(id) } else { None };
+        if let Some(reason) = rejected {
+            for delivery in run.deliveries(self.ids) {
+                self.rejected += 1;
+                let letter = DeadLetter::new(&delivery, letter, self.profile.destination(), reason.clone(), now);
+                self.letters.push(letter.change(&self.integration));
+            }
+        } else if let Some(letter) = letter {
+            self.letters.push(DeadLetter::deletion(&self.integration, letter));
+        }
+    }
+}
+
+/// Splits the runs of a batch where their outcomes differ. Each rejected event becomes a run of its own.
+fn split_by_outcome(mut batch: Queue, outcomes: &[Outcome]) -> Vec<(Run, &Outcome)> {
+    let has_same_effect = |one: &Outcome, next: &Outcome| match (one, next) {
+        (Outcome::Accepted(_), Outcome::Accepted(_)) | (Outcome::Untouched, Outcome::Untouched) => true,
+        (Outcome::Failed(one), Outcome::Failed(next)) => one.kind() == next.kind(),
+        _ => false,
+    };
+    let mut runs = Vec::new();
+    for mut alike in outcomes.chunk_by(has_same_effect) {
+        while let Some(outcome) = alike.first()
+            && let Some(run) = batch.take_front(alike.len())
+        {
+            alike = &alike[run.len()..];
+            runs.push((run, outcome));
+        }
+    }
+    runs
+}
