@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
 
 mod alerts;
+mod cluster;
 mod consumers;
 mod failover;
 mod floor;
@@ -18,7 +19,8 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 15] = [
+const PARTS: [&str; 16] = [
+    "cluster",
     "logs",
     "long",
     "recovery",
@@ -57,6 +59,7 @@ fn raise_file_limit() {
 
 async fn run(part: &str) {
     match part {
+        "cluster" => cluster::measure().await,
         "logs" => logs::compare().await,
         "long" => logs::long().await,
         "recovery" => logs::recovery::compare().await,

@@ -27,7 +27,7 @@ pub(crate) fn build_agent() {
     LazyLock::force(&AGENT);
 }
 
-/// Builds the agent with the profile of a release. `cargo bench` would add the features that its tests need.
+/// Builds the agent as `cargo install` does. `cargo bench` would add the features that its tests need.
 fn release_build() -> PathBuf {
     // `cargo run` sets these. The build script of `ring` tracks them, so each run would compile the agent again.
     let is_of_package = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
@@ -35,7 +35,7 @@ fn release_build() -> PathBuf {
     let output = Command::new(env!("CARGO"))
         .env_clear()
         .envs(variables)
-        .args(["build", "--profile=dist", "--locked", "--package=tidegate-agent"])
+        .args(["build", "--release", "--locked", "--package=tidegate-agent"])
         .arg("--message-format=json-render-diagnostics")
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .stderr(Stdio::inherit())
@@ -110,6 +110,12 @@ impl Process {
 
     pub(crate) fn usage(&self) -> Usage {
         Usage { cpu: cpu_time(self.child.id()), peak_memory: self.size("VmHWM") }
+    }
+
+    /// Returns the bytes that it has written to disks, in whole pages.
+    pub(crate) fn written_bytes(&self) -> f64 {
+        let io = read(self.child.id(), "io");
+        io.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok()).expect("I/O accounting")
     }
 
     fn size(&self, name: &str) -> f64 {
