@@ -80,7 +80,7 @@ impl EventsLost {
             time(loss.last_seen_at),
         );
         let last_step =
-            self.remedy.as_deref().unwrap_or("This issue stays open until you close it: tidegate close events-lost");
+            self.remedy.as_deref().unwrap_or("This issue stays open until you close it: `tidegate close events-lost`");
         IssueDetails::new(severity, capitalized(&format!("{cluster} {statement}")))
             .with_cause(cause)
             .with_remedy(format!("{first_step} {last_step}"))

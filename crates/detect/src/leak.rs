@@ -22,7 +22,7 @@ const METRICS: [(&str, &str); 2] =
 const LOAD: [(&str, &str, &str); 2] =
     [("kurrentdb.incoming_grpc_calls", "kind", "total"), ("kurrentdb.io_events", "activity", "written")];
 const MAX_NODES: usize = 30_000;
-const REMEDY: &str = "Find the client with the most connections or traffic, on the node: ss -tni 'sport = :2113'. Restart it, \
+const REMEDY: &str = "Find the client with the most connections or traffic, on the node: `ss -tni 'sport = :2113'`. Restart it, \
                       and make it reuse its connection and end the subscriptions that it no longer needs.";
 
 /// The `client-leak` detector: finds nodes whose open gRPC calls or connections grow for hours.

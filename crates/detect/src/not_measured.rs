@@ -80,7 +80,7 @@ fn details(resource: &Resource, lost: &[CoverageLine], severity: Severity) -> Is
     let causes: Vec<String> = lost.iter().take(NAMED).map(cause).collect();
     let mut fixes: Vec<&str> = lost.iter().take(NAMED).map(|line| &*line.fix).filter(|fix| !fix.is_empty()).collect();
     fixes.dedup();
-    fixes.push("To see the whole coverage: tidegate status --all");
+    fixes.push("To see the whole coverage: `tidegate status --all`");
     IssueDetails::new(severity, format!("tidegate no longer watches {named}{}", on(resource)))
         .with_cause(causes.join(" "))
         .with_remedy(fixes.join(" "))

@@ -1,5 +1,7 @@
 //! Remedies with commands that name the real node and subject.
 
+use std::fmt::Write as _;
+
 use foldhash::HashSet;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tidegate_event::{Labels, Name, Resource, Sample};
@@ -100,7 +102,7 @@ impl<'a> Target<'a> {
 
     /// Returns the node for a sentence: `node 10.0.0.1:2113`, or `the node` if it has no name.
     pub(crate) fn node(&self) -> String {
-        self.resource.node.as_ref().map_or_else(|| "the node".to_owned(), |node| format!("node {node}"))
+        self.resource.node.as_ref().map_or_else(|| "the node".to_owned(), |node| format!("node {}", plain_name(node)))
     }
 
     /// Returns the command that starts a scavenge, or only the request if the name of the node has no port, as that of a
@@ -134,10 +136,31 @@ impl<'a> Target<'a> {
     }
 }
 
-/// Quotes `text` if a shell would interpret it.
+/// Returns a name for a sentence. A backtick in it would start code, or shift the start of the next command.
+pub(crate) fn plain_name(name: &str) -> String {
+    name.replace('`', "'")
+}
+
+/// Quotes `text` if a shell would interpret it. The result can be part of a code span.
 pub(crate) fn shell_word(text: &str) -> String {
     if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
         return text.to_owned();
+    }
+    // A backtick or a line break would end the code inside the quotes, and messages omit control characters.
+    let needs_escape = |letter: char| letter.is_control() || matches!(letter, '`' | '\u{2028}' | '\u{2029}');
+    if text.contains(needs_escape) {
+        // Quotes are octal too, so the word stays one harmless word in a shell without `$'…'`.
+        let mut word = "$'".to_owned();
+        for letter in text.chars() {
+            if needs_escape(letter) || matches!(letter, '\'' | '\\') {
+                for byte in letter.encode_utf8(&mut [0; 4]).bytes() {
+                    let _ = write!(word, "\\{byte:03o}");
+                }
+            } else {
+                word.push(letter);
+            }
+        }
+        return word + "'";
     }
     format!("'{}'", text.replace('\'', r"'\''"))
 }
@@ -164,6 +187,13 @@ mod tests {
                 sample("x", node(address), 1.0).with_labels([("projection", projection)].into_iter().collect());
             assert_eq!(&*remedy.text(&sample), expected);
         }
+    }
+
+    #[test]
+    fn a_name_cannot_end_or_start_code() {
+        assert_eq!(shell_word("/a`; reboot; `'\\\n"), r"$'/a\140; reboot; \140\047\134\012'");
+        let remedy = Remedy::command(|target| format!("On {}: `du {}`", target.node(), target.part().expect("a part")));
+        assert_eq!(&*remedy.text_for(&node("`a`").with_part("/`b")), r"On node 'a': `du $'/\140b'`");
     }
 
     #[test]

@@ -6,6 +6,7 @@ use tidegate_event::{ClusterState, IssueKey, Name};
 use crate::ClusterConsensus;
 use crate::consensus::list;
 use crate::kinds::commands::STATUS;
+use crate::remedy::plain_name;
 
 pub(crate) const MANUAL: &str = "\"Recover a cluster\" in the manual";
 
@@ -52,6 +53,7 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String
                 return Some(format!("{advice} To end the outage, check only the other nodes: {STATUS}."));
             };
             let advice = for_members(state)?;
+            let leader = plain_name(leader);
             Some(format!("Check the server and the disk of {leader}, and start only that node: {STATUS}. {advice}"))
         }
         _ => None,
@@ -68,6 +70,7 @@ pub(crate) fn keep_copies(nodes: &[Name]) -> String {
 }
 
 fn keep_stopped(leader: &Name) -> String {
+    let leader = plain_name(leader);
     format!(
         "Keep all nodes except {leader} stopped until they have a copy of its data directory. It has led alone, as with \
          ClusterSize=1, so they could elect a leader without its new events. Follow {MANUAL}."

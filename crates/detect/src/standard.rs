@@ -82,7 +82,9 @@ impl Threshold {
         Self::builder("core-load", measure, Rule::at_once(2.0))
             .with_close(Rule::consistently(2.0, CLOSE_AFTER))
             .with_wording(CoreLoad)
-            .with_remedy("Run top on the node to find what causes the load. If it persists, move to a larger instance.")
+            .with_remedy(
+                "Run `top` on the node to find what causes the load. If it persists, move to a larger instance.",
+            )
     }
 
     /// Returns the settings of `disk-usage`: the used share of each volume. Opens after 2 minutes and at least 4
@@ -100,8 +102,8 @@ impl Threshold {
             .with_refinements(Refinements { remedies: &[(INODE_USAGE, volume::free_inodes)], ..Refinements::default() })
             .with_command(|target| {
                 format!(
-                    "Run du -xhd1 {} on the node to find what grows. Delete what is not needed, or start a scavenge (POST \
-                     /admin/scavenge). Otherwise move to a larger disk. KurrentDB ends when less than 256 MiB are free.",
+                    "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or start a scavenge (`POST \
+                     /admin/scavenge`). Otherwise move to a larger disk. KurrentDB ends when less than 256 MiB are free.",
                     target.part().as_deref().unwrap_or("/")
                 )
             })
@@ -115,7 +117,9 @@ impl Threshold {
             .with_close(Rule::consistently(0.90, CLOSE_AFTER))
             .with_critical(0.95)
             .with_wording(Usage { subject: memory, state: "used" })
-            .with_remedy("Run top on the node to find what uses the memory. If it persists, move to a larger instance.")
+            .with_remedy(
+                "Run `top` on the node to find what uses the memory. If it persists, move to a larger instance.",
+            )
     }
 }
 

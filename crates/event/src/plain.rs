@@ -54,7 +54,7 @@ fn plain_issue(full: &IssueEvent, keeps_alerts: bool) -> IssueEvent {
     IssueEvent {
         summary,
         cause: "The service has rejected the full text of this alert.".to_owned(),
-        remedy: format!("For the details, run: tidegate explain {}", full.key.id()).into(),
+        remedy: format!("For the details, run: `tidegate explain {}`", full.key.id()).into(),
         evidence: Vec::new(),
         key,
         ..full.clone()

@@ -78,6 +78,99 @@ pub fn list(lines: impl IntoIterator<Item = String>, most: usize, limit: usize) 
     out
 }
 
+/// A part of a remedy: plain text or code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Span<'a> {
+    /// The text. Code has no backticks and no line breaks.
+    pub text: &'a str,
+    /// Whether the text was between backticks.
+    pub is_code: bool,
+}
+
+impl<'a> Span<'a> {
+    /// Creates a span of plain text.
+    pub const fn plain(text: &'a str) -> Self {
+        Self { text, is_code: false }
+    }
+}
+
+/// Splits a text into plain text and code. No span is empty.
+///
+/// Code is between two single backticks on one line, and is not blank. Any other backtick stays in the plain text.
+///
+/// ```
+/// let spans = tidegate_event::text::spans("Run `df -h`.");
+/// let parts: Vec<_> = spans.iter().map(|span| (span.text, span.is_code)).collect();
+/// assert_eq!(parts, [("Run ", false), ("df -h", true), (".", false)]);
+/// ```
+pub fn spans(text: &str) -> Vec<Span<'_>> {
+    let mut spans = Vec::new();
+    let mut start = 0;
+    let mut opening: Option<usize> = None;
+    for (at, mark) in text.match_indices(['`', '\n', '\r', '\u{2028}', '\u{2029}', '\u{85}']) {
+        let is_single = mark == "`" && !text[..at].ends_with('`') && !text[at + 1..].starts_with('`');
+        match opening.take() {
+            Some(open) if is_single && !text[open + 1..at].trim().is_empty() => {
+                spans.extend([Span::plain(&text[start..open]), Span { text: &text[open + 1..at], is_code: true }]);
+                start = at + 1;
+            }
+            None if is_single => opening = Some(at),
+            _ => {}
+        }
+    }
+    spans.push(Span::plain(&text[start..]));
+    spans.retain(|span| !span.text.is_empty());
+    spans
+}
+
+/// Cuts a text like [`cut_escaped`], and keeps the backticks of its [code](spans).
+///
+/// `escape` applies to the plain text, and `escape_code` to the code. Code that does not fit is left out as a whole,
+/// because the start of a command can be a different command.
+pub fn cut_with_code(
+    text: &str,
+    limit: usize,
+    escape: fn(char) -> Option<&'static str>,
+    escape_code: fn(char) -> Option<&'static str>,
+) -> String {
+    let clean = cut(text, text.len());
+    let mut out = String::new();
+    let mut width = 0;
+    // The end of the text if it must be cut: one unit is reserved for the mark.
+    let mut end = 0;
+    for span in spans(&clean) {
+        let (escape, mark) = if span.is_code { (escape_code, "`") } else { (escape, "") };
+        // Plain text can be cut after each character.
+        for piece in span.text.split_inclusive(|_: char| !span.is_code) {
+            let start = out.len();
+            // An automatic link would include the opening backtick, and the code would be read as markup.
+            if span.is_code && out.rsplit(char::is_whitespace).next().is_some_and(|word| word.contains("://")) {
+                out.push(' ');
+            }
+            out.push_str(mark);
+            for letter in piece.chars() {
+                match escape(letter) {
+                    Some(escaped) => out.push_str(escaped),
+                    None => out.push(letter),
+                }
+            }
+            out.push_str(mark);
+            width += out[start..].encode_utf16().count();
+            if width > limit {
+                out.truncate(end);
+                out.push('…');
+                return out;
+            }
+            // The first of two backticks would end a span, and a trailing joiner would combine with the mark.
+            if width < limit && !matches!(piece, "`" | "\u{200d}") {
+                end = out.len();
+            }
+        }
+    }
+    out
+}
+
 fn unbroken(text: &str) -> String {
     text.replace(['\n', '\r', '\t', '\u{2028}', '\u{2029}', '\u{85}'], " ")
 }
@@ -138,6 +231,40 @@ mod tests {
         assert_eq!(list(lines(1), 3, 2), "…");
         for limit in 1..30 {
             assert!(width(&list(lines(9), 9, limit)) <= limit, "{limit}");
+        }
+    }
+
+    fn marked(text: &str) -> String {
+        let mark = |span: Span<'_>| if span.is_code { format!("[{}]", span.text) } else { span.text.to_owned() };
+        spans(text).into_iter().map(mark).collect()
+    }
+
+    #[test]
+    fn code_is_between_single_backticks_on_one_line() {
+        assert_eq!(marked("`é`, then `b 👩`"), "[é], then [b 👩]");
+        assert_eq!(marked("a ` b\n`c` `` `d` `"), "a ` b\n[c] `` [d] `");
+        for plain in ["", "`", "``", "` `", "a `b", "`a\nb`", "`a\u{2028}b`", "``a``", "```a```", "`a``b`"] {
+            assert_eq!(marked(plain), plain);
+        }
+        assert_eq!([spans("").len(), spans("`a`").len()], [0, 1]);
+    }
+
+    #[test]
+    fn code_has_its_own_escaping() {
+        assert_eq!(cut_with_code(" a & `b && c` <\u{1b} ", 100, entity, |_| None), "a &amp; `b && c` &lt;");
+        assert_eq!(cut_with_code("https://a`b c`", 100, entity, entity), "https://a `b c`");
+        assert_eq!(cut_with_code("\0 \n", 9, entity, entity), "");
+    }
+
+    #[test]
+    fn code_is_whole_or_left_out() {
+        let text = "👩 & `rm /a/b` or `c``d, then more";
+        assert_eq!(cut_with_code(text, 17, entity, entity), "👩 &amp; …");
+        assert_eq!(cut_with_code(text, 19, entity, entity), "👩 &amp; `rm /a/b`…");
+        for limit in 1..50 {
+            let cut = cut_with_code(text, limit, entity, entity);
+            assert!(width(&cut) <= limit && cut.contains("rm") == cut.contains("`rm /a/b`"), "{limit}: {cut}");
+            assert!(spans(&cut).iter().all(|span| !span.is_code || span.text == "rm /a/b"), "{limit}: {cut}");
         }
     }
 }

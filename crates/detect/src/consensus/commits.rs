@@ -96,5 +96,5 @@ impl Stop {
 pub(super) fn check_disks(nodes: &[Name]) -> String {
     let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
     machines.dedup();
-    format!("On {}, check the disk: iostat -x 1 5; sudo dmesg -T.", list(&machines))
+    format!("On {}, check the disk: `iostat -x 1 5`; `sudo dmesg -T`.", list(&machines))
 }

@@ -7,6 +7,7 @@ use super::commits::check_disks;
 use super::words::{list, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
+use crate::remedy::plain_name;
 
 /// The first state of a node. It lasts for minutes with a large database.
 const STARTING: &str = "Initializing";
@@ -168,12 +169,13 @@ impl NodeFault {
     /// Returns the next step.
     pub(super) fn remedy(&self, node: &Name, is_single_node: bool) -> String {
         let keep_others = if is_single_node { "" } else { " Keep the other nodes running." };
-        let machine = host(node);
+        let name = plain_name(node);
+        let machine = host(&name);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
             Self::Missing => format!("Start the node on {machine}."),
             Self::Surplus { .. } => format!(
-                "Starting {node} cannot help yet. To keep it, first stop a node that is to leave, or raise ClusterSize on all \
+                "Starting {name} cannot help yet. To keep it, first stop a node that is to leave, or raise ClusterSize on all \
                  nodes."
             ),
             Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
@@ -181,14 +183,14 @@ impl NodeFault {
             ),
             Self::Dead { .. } => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
             Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(
-                "Check the network from {node} to {}, also the replication port, and their certificates.",
+                "Check the network from {name} to {}, also the replication port, and their certificates.",
                 list(others)
             ),
             Self::SeedsOnly | Self::NotInOwnView => {
                 format!("On {machine}, check GossipSeed or ClusterDns, and the address that the node advertises.")
             }
             Self::Rebuilding { .. } => format!(
-                "Do not restart {node}: it would repeat a part of the work. A large database needs hours, and the progress \
+                "Do not restart {name}: it would repeat a part of the work. A large database needs hours, and the progress \
                  pauses during index merges.{keep_others}"
             ),
             Self::BlockedWriter { .. } => {
@@ -274,7 +276,7 @@ pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
     match kind {
         ViewErrorKind::Tls => format!("Check the certificate of {}, and `ca_file` of the source.", list(nodes)),
         ViewErrorKind::Unauthorized => {
-            "Correct `credentials` or `bearer_token` of the source, then run tidegate check --probe.".to_owned()
+            "Correct `credentials` or `bearer_token` of the source, then run `tidegate check --probe`.".to_owned()
         }
         ViewErrorKind::Malformed | ViewErrorKind::ForeignCluster => {
             format!("Check which program listens at {}, and correct `nodes` of the source.", list(nodes))

@@ -2,19 +2,22 @@
 
 use tidegate_event::Name;
 
+use crate::remedy::plain_name;
+
 /// The most names in a list, so that an alert fits on a phone.
 const MAX_NAMES: usize = 5;
 
 /// Joins names: `a, b and c`.
 pub(crate) fn list(names: &[Name]) -> String {
-    match names {
+    let text = match names {
         [] => "none".to_owned(),
         [one] => one.to_string(),
         _ if names.len() > MAX_NAMES => {
             format!("{} and {} more", names[..MAX_NAMES].join(", "), names.len() - MAX_NAMES)
         }
         [first @ .., last] => format!("{} and {last}", first.join(", ")),
-    }
+    };
+    plain_name(&text)
 }
 
 /// Returns the names with a verb that takes an `s` in the singular: `a lists`, `a and b list`.

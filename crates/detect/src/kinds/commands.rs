@@ -1,6 +1,7 @@
 //! The commands in remedies that depend on how a cluster runs.
 //!
 //! Detectors write the forms below, which fit systemd and each version. The ledger replaces them by those of the cluster.
+//! Each form starts with its backtick, so it never matches inside a quoted name.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +12,12 @@ use super::payloads::Deployment;
 use crate::remedy::shell_word;
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
-pub(crate) const ERRORS: &str = "journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'";
-pub(crate) const STATUS: &str = "systemctl status kurrentdb eventstore";
-pub(crate) const START: &str = "systemctl start kurrentdb || systemctl start eventstore";
-/// The part of [`ERRORS`] that prints the log.
-const LOG: &str = "journalctl -u kurrentdb -u eventstore -n 5000";
+pub(crate) const ERRORS: &str =
+    "`journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`";
+pub(crate) const STATUS: &str = "`systemctl status kurrentdb eventstore`";
+pub(crate) const START: &str = "`systemctl start kurrentdb || systemctl start eventstore`";
+/// The part of [`ERRORS`] that prints the log. It has no closing backtick.
+const LOG: &str = "`journalctl -u kurrentdb -u eventstore -n 5000";
 
 /// The platforms, by cluster.
 #[derive(Debug, Clone, Default)]
@@ -73,24 +75,24 @@ impl Platform {
         Some(match self.deployment.runs_on {
             // The name of a container rarely follows from its address.
             "docker" => {
-                ["docker logs -n 5000 CONTAINER 2>&1", "docker ps -a", "docker start CONTAINER"].map(str::to_owned)
+                ["`docker logs -n 5000 CONTAINER 2>&1", "`docker ps -a`", "`docker start CONTAINER`"].map(str::to_owned)
             }
             "kubernetes" => {
                 let pod = node.and_then(Pod::of).map_or_else(|| "POD".to_owned(), kubectl_arguments);
                 // The error is in the log of the former container.
                 let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
                 [
-                    format!("kubectl logs {pod}{previous} --tail 5000"),
-                    format!("kubectl describe pod {pod}"),
-                    format!("Kubernetes does so; follow it with kubectl get pod {pod} --watch"),
+                    format!("`kubectl logs {pod}{previous} --tail 5000"),
+                    format!("`kubectl describe pod {pod}`"),
+                    format!("Kubernetes does so; follow it with `kubectl get pod {pod} --watch`"),
                 ]
             }
             _ => {
                 let service = self.service?;
                 [
-                    format!("journalctl -u {service} -n 5000"),
-                    format!("systemctl status {service}"),
-                    format!("systemctl start {service}"),
+                    format!("`journalctl -u {service} -n 5000"),
+                    format!("`systemctl status {service}`"),
+                    format!("`systemctl start {service}`"),
                 ]
             }
         })
@@ -144,9 +146,9 @@ mod tests {
     fn service_follows_the_version() {
         assert_eq!(
             adapted("systemd", &["24.10.14"], "a", ERRORS),
-            "journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
+            "`journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`"
         );
-        assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "systemctl start kurrentdb");
+        assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "`systemctl start kurrentdb`");
         assert_eq!(adapted("systemd", &["24.10.14", "26.1.0"], "a", STATUS), STATUS);
     }
 
@@ -154,13 +156,17 @@ mod tests {
     fn containers_get_their_own_commands() {
         assert_eq!(
             adapted("docker", &[], "a", ERRORS),
-            "docker logs -n 5000 CONTAINER 2>&1 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
+            "`docker logs -n 5000 CONTAINER 2>&1 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`"
         );
         assert_eq!(
             adapted("kubernetes", &[], "db-1.db.shop.svc.cluster.local:2113", ERRORS),
-            "kubectl logs db-1 -n shop --previous --tail 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
+            "`kubectl logs db-1 -n shop --previous --tail 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`"
         );
-        assert_eq!(adapted("kubernetes", &[], "10.0.0.1:2113", STATUS), "kubectl describe pod POD");
-        assert_eq!(adapted("kubernetes", &[], "a;b-0:2113", STATUS), "kubectl describe pod 'a;b-0'");
+        assert_eq!(adapted("kubernetes", &[], "10.0.0.1:2113", STATUS), "`kubectl describe pod POD`");
+        assert_eq!(adapted("kubernetes", &[], "a;b-0:2113", STATUS), "`kubectl describe pod 'a;b-0'`");
+        assert_eq!(
+            adapted("kubernetes", &[], "10.0.0.1:2113", START),
+            "Kubernetes does so; follow it with `kubectl get pod POD --watch`"
+        );
     }
 }

@@ -10,7 +10,8 @@ use crate::{DetectError, Detector, Finding};
 const REBUILD: &str = "Let the node rebuild its index, and do not restart it in that time.";
 const CHECK_POSITION: &str =
     "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
-const CHECK_READ: &str = "Read the exception in the log of the node. If it names a file, check the disk: sudo dmesg -T";
+const CHECK_READ: &str =
+    "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`";
 const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restart them one by one.";
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
@@ -42,7 +43,7 @@ impl StorageErrors {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Check the disk of {node}: sudo dmesg -T. A node with a damaged chunk does not start again, so restore it \
+                "Check the disk of {node}: `sudo dmesg -T`. A node with a damaged chunk does not start again, so restore it \
                  from a backup or from another node."
             )
         });

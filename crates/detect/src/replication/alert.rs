@@ -75,7 +75,7 @@ pub(super) fn summary(resource: &Resource, settings: &ReplicationLagBuilder, lag
 
 pub(super) fn remedy(target: &Target<'_>) -> String {
     format!(
-        "Check the log of {} for replication errors, and compare its disk (iostat -x 1 5) and network with the leader's. \
+        "Check the log of {} for replication errors, and compare its disk (`iostat -x 1 5`) and network with the leader's. \
          Keep the other nodes running until it has caught up.",
         target.node()
     )

@@ -85,17 +85,17 @@ impl Problem {
             Self::FallsBehind => |target| {
                 let info = target.url(INFO);
                 format!(
-                    "Start more consumers, or find what slows them down. To see their rates: curl -u admin -f {info}"
+                    "Start more consumers, or find what slows them down. To see their rates: `curl -u admin -f {info}`"
                 )
             },
             Self::StreamDeleted => |target| {
                 let group = target.url("/subscriptions/{event_stream_id}/{group_name}");
-                format!("Stop its consumers, and delete the group: curl -u admin -f -X DELETE {group}")
+                format!("Stop its consumers, and delete the group: `curl -u admin -f -X DELETE {group}`")
             },
             Self::Unread | Self::Faulted => |target| {
                 let restart = target.post("/subscriptions/restart");
                 format!(
-                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups: {restart}"
+                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups: `{restart}`"
                 )
             },
         }
@@ -107,7 +107,7 @@ const INFO: &str = "/subscriptions/{event_stream_id}/{group_name}/info";
 pub(super) fn check_consumer(target: &Target<'_>) -> String {
     let info = target.url(INFO);
     format!(
-        "Start the consumer, or restart it if it acknowledges no messages. To list the connections: curl -u admin -f {info}"
+        "Start the consumer, or restart it if it acknowledges no messages. To list the connections: `curl -u admin -f {info}`"
     )
 }
 

@@ -210,13 +210,13 @@ fn is_idle(round: &ProjectionRound) -> bool {
 pub(super) fn restart(target: &Target<'_>) -> String {
     let disable = target.post("/projection/{projection}/command/disable");
     let enable = target.post("/projection/{projection}/command/enable");
-    format!("Look for errors of the projection in the leader's log, then restart it: {disable} && {enable}")
+    format!("Look for errors of the projection in the leader's log, then restart it: `{disable} && {enable}`")
 }
 
 fn resign(target: &Target<'_>) -> String {
     let resign = target.post("/admin/node/resign");
     format!(
-        "Look for errors of the projection in the leader's log. Then let another node start it as the new leader: {resign}"
+        "Look for errors of the projection in the leader's log. Then let another node start it as the new leader: `{resign}`"
     )
 }
 

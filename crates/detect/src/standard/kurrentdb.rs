@@ -51,7 +51,7 @@ impl Threshold {
             .with_list(&list::CERTIFICATE)
             .with_command(|target| {
                 let reload = target.post("/admin/reloadconfig");
-                format!("Replace the node's certificate files, then load them without a restart: {reload}")
+                format!("Replace the node's certificate files, then load them without a restart: `{reload}`")
             })
     }
 
@@ -73,7 +73,7 @@ impl Threshold {
             .with_severity(Severity::Error)
             .with_wording(NotMeasured)
             .with_subject("state of the measurements")
-            .with_command(|_| "Fix the error named in the cause, then test the source: tidegate check --probe".into())
+            .with_command(|_| "Fix the error named in the cause, then test the source: `tidegate check --probe`".into())
             .with_refinements(Refinements {
                 remedies: &[("the agent has sent no", start_node_agent), ("the agent has never", start_node_agent)],
                 ..Refinements::default()
@@ -109,7 +109,7 @@ impl Threshold {
             .with_list(&list::PROJECTIONS)
             .with_command(|target| {
                 let enable = target.post("/projection/{projection}/command/enable");
-                format!("Fix the error, such as one in the query, then start the projection: {enable}")
+                format!("Fix the error, such as one in the query, then start the projection: `{enable}`")
             })
     }
 
@@ -128,7 +128,7 @@ impl Threshold {
             .with_list(&list::SUBSCRIPTIONS)
             .with_command(|target| {
                 let replay = target.post("/subscriptions/{event_stream_id}/{group_name}/replayParked");
-                format!("Find out in the log of the consumer why it did not process the messages, then replay them: {replay}")
+                format!("Find out in the log of the consumer why it did not process the messages, then replay them: `{replay}`")
             })
     }
 
@@ -160,7 +160,7 @@ impl Threshold {
             .with_wording(QueueDelay)
             .with_subject("delay of the queue")
             .with_list(&list::QUEUES)
-            .with_remedy("Find the cause with top and iostat -x on the node: a slow disk, a busy CPU, or a client that reads a lot.")
+            .with_remedy("Find the cause with `top` and `iostat -x` on the node: a slow disk, a busy CPU, or a client that reads a lot.")
     }
 
     /// Returns the settings of `projection-state-size`: the size of each projection's state, as a share of

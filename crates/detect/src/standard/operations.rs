@@ -33,7 +33,7 @@ impl Threshold {
             })
             .with_subject("share of failed calls")
             .with_remedy(format!(
-                "Read the logs of the clients, and check the disk of the node (iostat -x 1 5) and its errors: {ERRORS}"
+                "Read the logs of the clients, and check the disk of the node (`iostat -x 1 5`) and its errors: {ERRORS}"
             ))
     }
 
@@ -49,7 +49,7 @@ impl Threshold {
                 let stop = target.url("/admin/scavenge/current");
                 format!(
                     "Search the log of {} for SCAVENGING to see whether it makes progress. If not, stop it; the next one \
-                     continues there: curl -u admin -f -X DELETE {stop}",
+                     continues there: `curl -u admin -f -X DELETE {stop}`",
                     target.node()
                 )
             })

@@ -36,7 +36,7 @@ impl Threshold {
             .with_command(|target| {
                 let start = target.post("/connectors/{connector}/start");
                 format!(
-                    "Fix its settings or its destination, then start it: {start} -H 'Content-Type: application/json'"
+                    "Fix its settings or its destination, then start it: `{start} -H 'Content-Type: application/json'`"
                 )
             })
     }

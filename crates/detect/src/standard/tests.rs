@@ -117,7 +117,7 @@ fn commands_name_the_node_and_the_subject() {
         assert!(!["NODE", "NAME", "STREAM", "GROUP", "$"].iter().any(|word| remedy.contains(word)), "{remedy}");
     }
     for (kind, command) in [
-        ("disk-usage", "du -xhd1 '/mnt/cold storage' "),
+        ("disk-usage", "`du -xhd1 '/mnt/cold storage'` "),
         ("certificate-expiry", "curl -u admin -f -d '{}' https://db1:2114/admin/reloadconfig"),
         ("projection-faulted", " https://db1:2114/projection/%24by_category/command/enable"),
         ("projection-stalled", " https://db1:2114/projection/%24by_category/command/disable && "),

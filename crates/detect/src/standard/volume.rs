@@ -39,28 +39,28 @@ impl Threshold {
 }
 
 fn mount(_: &Target<'_>) -> String {
-    "Mount the volume on the node (sudo mount -a). If it is no longer needed, or not a mount point, correct `volumes` \
+    "Mount the volume on the node (`sudo mount -a`). If it is no longer needed, or not a mount point, correct `volumes` \
      of the host source."
         .to_owned()
 }
 
 fn repair(_: &Target<'_>) -> String {
-    "Run sudo dmesg -T on the machine to find the disk error. Stop the programs that use the volume, unmount it, \
+    "Run `sudo dmesg -T` on the machine to find the disk error. Stop the programs that use the volume, unmount it, \
      repair the filesystem, and mount it again. If it is meant to be read-only, remove it from `volumes` of the host \
      source."
         .to_owned()
 }
 
 fn reconnect(_: &Target<'_>) -> String {
-    "Run sudo dmesg -T on the machine to find the failing disk or file server, and restore the connection to it. \
-     Commands that access the volume, such as df, may hang."
+    "Run `sudo dmesg -T` on the machine to find the failing disk or file server, and restore the connection to it. \
+     Commands that access the volume, such as `df`, may hang."
         .to_owned()
 }
 
 /// Returns the remedy of `disk-usage` for inodes.
 pub(super) fn free_inodes(target: &Target<'_>) -> String {
     format!(
-        "Run du --inodes -xd1 {} on the node to find the folder with the most files. Delete those that are not needed, \
+        "Run `du --inodes -xd1 {}` on the node to find the folder with the most files. Delete those that are not needed, \
          but no files of the database. Otherwise move to a filesystem with more inodes.",
         target.part().as_deref().unwrap_or("/")
     )
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(verdicts(&opened), ["120 met"]);
         let alert = details(&opened[0]);
         assert!(alert.summary.ends_with("of its inodes (limit 80 %)"), "{alert:?}");
-        assert!(alert.remedy.contains("du --inodes -xd1 /data "), "{alert:?}");
+        assert!(alert.remedy.contains("`du --inodes -xd1 /data` "), "{alert:?}");
         assert_eq!((alert.severity, &*alert.evidence[0].name), (Severity::Critical, INODE_USAGE));
 
         let mut restarted = Threshold::disk_usage().build().expect("valid");

@@ -155,7 +155,7 @@ async fn delivery_failure_reaches_only_its_tenant_and_the_operator() {
         Event::Issue(issue) => issue.remedy.to_string(),
         other => panic!("{other:?}"),
     };
-    assert_eq!(remedy(&operator), remedy(&pager) + " To test it, run: tidegate test chat");
+    assert_eq!(remedy(&operator), remedy(&pager) + " To test it, run: `tidegate test chat`");
     assert_eq!(other.accepted(), [""; 0]);
 }
 

@@ -73,10 +73,9 @@ impl TargetDetector {
     /// Returns the settings of `target-unavailable`. Opens after two failures in a row, closes at the first success.
     /// Severity: error.
     pub fn unavailable() -> ThresholdBuilder {
-        twice_in_a_row(Self::UNAVAILABLE, FAILING)
-            .with_severity(Severity::Error)
-            .with_wording(Unavailable)
-            .with_remedy("Check that the program runs and that its URL is right, then test it: tidegate check --probe")
+        twice_in_a_row(Self::UNAVAILABLE, FAILING).with_severity(Severity::Error).with_wording(Unavailable).with_remedy(
+            "Check that the program runs and that its URL is right, then test it: `tidegate check --probe`",
+        )
     }
 
     /// Returns the settings of `target-incomplete`. Opens after two incomplete responses in a row, closes at the first

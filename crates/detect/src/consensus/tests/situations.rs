@@ -52,8 +52,12 @@ fn node_is_down_only_if_the_others_confirm_it() {
     let confirmed = "c: Node c is down | Cannot read c: connection refused; a and b list it as dead.";
     assert_eq!(issues(Some(3), &down(&["c"])), [confirmed]);
     for (kind, problem, remedy) in [
-        (ViewErrorKind::Refused, "does not respond", "Check the server on c: systemctl status kurrentdb eventstore."),
-        (ViewErrorKind::TimedOut, "does not respond", "Check the server on c: systemctl status kurrentdb eventstore."),
+        (ViewErrorKind::Refused, "does not respond", "Check the server on c: `systemctl status kurrentdb eventstore`."),
+        (
+            ViewErrorKind::TimedOut,
+            "does not respond",
+            "Check the server on c: `systemctl status kurrentdb eventstore`.",
+        ),
         (ViewErrorKind::Tls, "fails the TLS handshake", "Check the certificate of c"),
         (ViewErrorKind::Unauthorized, "requires valid credentials", "Correct `credentials`"),
         (ViewErrorKind::Unavailable, "responds with an error", "Read the errors on c"),

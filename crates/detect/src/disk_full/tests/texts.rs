@@ -24,7 +24,7 @@ fn describes_a_filling_volume() {
     let evidence: Vec<_> = warning.evidence.iter().map(tidegate_event::figure::reading).collect();
     assert_eq!(evidence, ["2.6 h (limit 4 h)", "100 GiB/h", "740.0 GiB", "1000.0 GiB"]);
     assert_eq!(critical.evidence[0].limit, Some(4.0), "the limit of the title");
-    assert!(warning.remedy.contains("on node a (du -xhd1 /data)"), "{}", warning.remedy);
+    assert!(warning.remedy.contains("on node a (`du -xhd1 /data`)"), "{}", warning.remedy);
 }
 
 #[test]

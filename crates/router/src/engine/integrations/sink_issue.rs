@@ -93,6 +93,6 @@ fn unavailable(name: &Name, health: &Health, is_rejecting: bool, clock_offset: T
     };
     let summary = format!("Integration {name} does not deliver");
     // The name has only characters that are safe in a shell.
-    let remedy = format!("{remedy} To test it, run: tidegate test {name}");
+    let remedy = format!("{remedy} To test it, run: `tidegate test {name}`");
     IssueDetails { severity: Severity::Error, summary, cause, remedy: remedy.into(), evidence: Vec::new() }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tidegate_event::internal::Kind;
-use tidegate_event::{Event, IssueEvent, Origin};
+use tidegate_event::{Event, IssueEvent, Origin, text};
 use tidegate_sink::Delivery;
 
 const COMMANDS: [&str; 5] = ["check", "close", "explain", "status", "test"];
@@ -13,9 +13,29 @@ pub(super) fn remove_commands(delivery: &mut Delivery) {
     let Event::Issue(issue) = &*delivery.event else { return };
     let is_built_in = Kind::of(&issue.key).is_some() || issue.key.origin() == Origin::Group || issue.is_plain();
     if is_built_in && has_command(&issue.remedy) {
-        let remedy: String = issue.remedy.split_inclusive(". ").filter(|sentence| !has_command(sentence)).collect();
+        let remedy: String = sentences(&issue.remedy).into_iter().filter(|sentence| !has_command(sentence)).collect();
         delivery.event = Arc::new(IssueEvent { remedy: remedy.trim_end().into(), ..(**issue).clone() }.into());
     }
+}
+
+/// Splits a remedy after each full stop outside code, so that no part of a command remains.
+fn sentences(remedy: &str) -> Vec<String> {
+    let mut sentences = Vec::new();
+    let mut current = String::new();
+    for span in text::spans(remedy) {
+        if span.is_code {
+            current.extend(["`", span.text, "`"]);
+            continue;
+        }
+        for piece in span.text.split_inclusive(". ") {
+            current.push_str(piece);
+            if piece.ends_with(". ") {
+                sentences.push(std::mem::take(&mut current));
+            }
+        }
+    }
+    sentences.push(current);
+    sentences
 }
 
 fn has_command(text: &str) -> bool {

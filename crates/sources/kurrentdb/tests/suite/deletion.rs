@@ -105,7 +105,7 @@ async fn subscription_with_the_name_of_a_deleted_one_is_monitored() {
     scene.run(11, |_| subscription("parked", &[("parked_messages", 1)])).await;
     let issue = scene.ledger.open().next().expect("an issue");
     let url = format!(" {}/subscriptions/orders/parked/replayParked", scene.server.url());
-    assert!(issue.remedy.ends_with(&url) && url.starts_with(" http://"), "{}", issue.remedy);
+    assert!(issue.remedy.ends_with(&format!("{url}`")) && url.starts_with(" http://"), "{}", issue.remedy);
 }
 
 #[tokio::test(start_paused = true)]
