@@ -9,6 +9,8 @@ const FIELD: usize = 300;
 /// The longest address of a link. Longer ones are left out.
 const LINK: usize = 1_000;
 
+type Escape = fn(char) -> Option<&'static str>;
+
 /// How the texts of a [`Message`](crate::Message) are cut and escaped.
 ///
 /// Lengths count units of UTF-16 after escaping, which are at least as many as characters.
@@ -21,14 +23,25 @@ pub struct Format {
     pub(crate) text: usize,
     pub(crate) list: usize,
     pub(crate) link: usize,
-    escape: fn(char) -> Option<&'static str>,
+    escape: Escape,
+    escape_code: Option<Escape>,
 }
 
 impl Format {
     /// Creates a format without escaping, in which all texts of a message together are at most `total` long. The addresses of
     /// links do not count. A `total` below 2,000 may leave no room for the cause, and may be exceeded.
     pub const fn new(total: usize) -> Self {
-        Self { total, bytes: None, title: TITLE, field: FIELD, text: total, list: total, link: LINK, escape: |_| None }
+        Self {
+            total,
+            bytes: None,
+            title: TITLE,
+            field: FIELD,
+            text: total,
+            list: total,
+            link: LINK,
+            escape: |_| None,
+            escape_code: None,
+        }
     }
 
     /// Also limits all texts together to `limit` bytes of UTF-8. A `limit` below 4,000 may be exceeded.
@@ -72,6 +85,22 @@ impl Format {
     pub const fn with_escape(mut self, escape: fn(char) -> Option<&'static str>) -> Self {
         self.escape = escape;
         self
+    }
+
+    /// Keeps the code in the remedy between its backticks, and escapes it with `escape`. Code that does not fit is left
+    /// out as a whole. Default: the remedy is cut and escaped like any other text.
+    ///
+    /// A service that does not use backticks for code can format the [`spans`](crate::Part::spans).
+    pub const fn with_code(mut self, escape: fn(char) -> Option<&'static str>) -> Self {
+        self.escape_code = Some(escape);
+        self
+    }
+
+    pub(crate) fn remedy(&self, remedy: &str, limit: usize) -> String {
+        match self.escape_code {
+            Some(escape_code) => text::cut_with_code(remedy, limit, self.escape, escape_code),
+            None => self.cut(remedy, limit),
+        }
     }
 
     pub(crate) fn cut(&self, text: &str, limit: usize) -> String {

@@ -12,7 +12,10 @@ const NAME: usize = 150;
 const MAX_READINGS: usize = 12;
 /// The limits of the services leave room for three links, and ntfy accepts no more.
 const MAX_LINKS: usize = 3;
+/// Each span adds markup that the total does not count, and Telegram accepts only 100 entities.
+const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
+const REMEDY: &str = "What to do";
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
 const RESERVE: usize = 400;
 
@@ -218,12 +221,12 @@ impl Message {
             title = if issue.is_closed() { "How it ended" } else { "Now" };
         }
         let room = self.room(format);
-        let for_remedy = format.cut(remedy, room / 3).encode_utf16().count();
+        let for_remedy = format.remedy(remedy, room / 3).encode_utf16().count();
         self.add_text(title, format.cut(&issue.cause, format.text.min(room.saturating_sub(for_remedy))));
         if issue.stale && !issue.is_closed() {
             self.add_text("No recent data", IssueEvent::STALE_NOTE.to_owned());
         }
-        self.add_text("What to do", format.cut(remedy, format.text.min(self.room(format))));
+        self.add_text(REMEDY, format.remedy(remedy, format.text.min(self.room(format))));
         let shown = |reading: &Reading| {
             format!("• {}: {}", format.line(&reading.name, NAME), format.line(&figure::reading(reading), NAME))
         };
@@ -308,6 +311,27 @@ impl Message {
 impl Part {
     fn new(title: &'static str, text: String) -> Option<Self> {
         (!text.is_empty()).then_some(Self { title, text })
+    }
+
+    /// Splits the text into plain text and code, for a [`Format`] without escaping.
+    ///
+    /// Only the remedy has code. After 20 spans of code, the rest is plain text with its backticks.
+    pub fn spans(&self) -> Vec<text::Span<'_>> {
+        let mut spans = Vec::new();
+        let mut end = 0;
+        if self.title == REMEDY {
+            let mut count = 0;
+            for span in text::spans(&self.text) {
+                count += usize::from(span.is_code);
+                end += span.text.len() + if span.is_code { "``".len() } else { 0 };
+                spans.push(span);
+                if count == MAX_CODE_SPANS {
+                    break;
+                }
+            }
+        }
+        spans.extend(self.text.get(end..).filter(|rest| !rest.is_empty()).map(text::Span::plain));
+        spans
     }
 
     /// Returns the title and the text. A text of several lines begins below the title.
@@ -412,6 +436,31 @@ mod tests {
         for event in [issue_with(link).into(), notification.into()] {
             let text = Message::new(&event, &format).expect("a message").plain_text();
             assert!(text.contains(r"\[a\]") && !text.contains("[a]"), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_format_with_code_keeps_the_backticks_of_the_remedy() {
+        let event: Event = issue_with("a_b `c_d`").into();
+        let text = |format: Format| Message::new(&event, &format).expect("a message").plain_text();
+        let format = Format::new(6_000).with_escape(escape_markdown);
+        assert!(text(format).contains(r"What to do: a\_b \`c\_d\`"));
+        let with_code = text(format.with_code(|_| None));
+        assert!(with_code.contains(r"What to do: a\_b `c_d`"), "{with_code}");
+        assert!(with_code.contains(r"Cause: a\_b \`c\_d\`"), "{with_code}");
+    }
+
+    #[test]
+    fn a_remedy_with_code_fits_the_total_and_has_few_spans() {
+        let format = Format::new(6_000).with_code(|_| None);
+        let message = Message::new(&issue_with(&"é `rm /a` ".repeat(900)).into(), &format).expect("a message");
+        assert!(message.plain_text().encode_utf16().count() <= 6_000);
+        for part in &message.texts {
+            let spans = part.spans();
+            let expected = if part.title == REMEDY { MAX_CODE_SPANS } else { 0 };
+            assert_eq!(spans.iter().filter(|span| span.is_code).count(), expected, "{part:?}");
+            let joined: String = spans.iter().map(|span| span.text).collect();
+            assert_eq!(joined, part.text.replacen('`', "", 2 * expected));
         }
     }
 }

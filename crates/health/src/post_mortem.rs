@@ -17,6 +17,7 @@ const AFTER: TimeDelta = TimeDelta::minutes(5);
 const ROWS: usize = 100;
 /// The most values of a metric.
 const VALUES: u32 = 30;
+const REMEDY: &str = "Suggested remedy";
 
 /// The facts about an issue for a post-mortem or a support ticket. `Display` writes Markdown.
 #[derive(Debug)]
@@ -108,16 +109,16 @@ impl PostMortem {
             },
             ("Recipients", self.recipients.clone()),
             ("Cluster writes", evidence.writes.as_ref().and_then(|writes| self.impact(writes)).unwrap_or_default()),
-            ("Suggested remedy", worst.remedy.to_string()),
+            (REMEDY, worst.remedy.to_string()),
             ("Database version", Vec::from_iter(versions).join(", ")),
             ("Episode", last.episode.to_string()),
             ("Exported", format!("{} by tidegate {}", time(self.now), env!("CARGO_PKG_VERSION"))),
         ];
         writeln!(f, "# {}\n", escape(&worst.summary))?;
-        facts
-            .iter()
-            .filter(|(_, text)| !text.is_empty())
-            .try_for_each(|(name, text)| writeln!(f, "- **{name}:** {}", escape(text)))
+        facts.iter().filter(|(_, text)| !text.is_empty()).try_for_each(|(name, text)| {
+            let text = if *name == REMEDY { remedy(text) } else { escape(text) };
+            writeln!(f, "- **{name}:** {text}")
+        })
     }
 
     /// Describes the longest time without writes during the issue, or else their range.
@@ -176,7 +177,7 @@ impl PostMortem {
             [time(entry.at), entry.kind.label().to_owned(), text]
         });
         let updates = self.evidence.updates.iter().map(|one| [time(one.at), one.summary.clone(), one.remedy.clone()]);
-        table(f, "How the problem changed", ["Time", "Summary", "Suggested remedy"], updates)?;
+        table(f, "How the problem changed", ["Time", "Summary", REMEDY], updates)?;
         table(f, "Timeline", ["Time", "Event", "Description"], entries)
     }
 
@@ -249,7 +250,9 @@ fn table<const N: usize>(
     }
     writeln!(f, "\n## {}\n\n| {} |\n|{}", escape(title), head.join(" | "), "---|".repeat(N))?;
     for row in rows.by_ref().take(ROWS) {
-        writeln!(f, "| {} |", row.map(|cell| escape(&cell)).join(" | "))?;
+        let cells =
+            row.iter().zip(head).map(|(cell, name)| if name == REMEDY { remedy_cell(cell) } else { escape(cell) });
+        writeln!(f, "| {} |", cells.collect::<Vec<_>>().join(" | "))?;
     }
     match rows.count() {
         0 => Ok(()),
@@ -259,8 +262,45 @@ fn table<const N: usize>(
 
 /// Makes a text one line without Markdown or HTML.
 fn escape(words: &str) -> String {
-    let line = text::line(words, 2_000);
-    line.chars()
-        .flat_map(|letter| "\\`*_[]<|&~$".contains(letter).then_some('\\').into_iter().chain([letter]))
-        .collect()
+    text::cut_escaped(&text::line(words, 2_000), 4_000, escape_letter)
+}
+
+fn escape_letter(letter: char) -> Option<&'static str> {
+    const ESCAPED: [&str; 11] = [r"\\", r"\`", r"\*", r"\_", r"\[", r"\]", r"\<", r"\|", r"\&", r"\~", r"\$"];
+    match letter {
+        '\n' | '\t' => Some(" "),
+        _ => ESCAPED.into_iter().find(|escaped| escaped.ends_with(letter)),
+    }
+}
+
+/// Makes a remedy one line whose only Markdown is its code.
+fn remedy(words: &str) -> String {
+    text::cut_with_code(words, 4_000, escape_letter, |_| None)
+}
+
+/// Formats a remedy for a table, where `|` ends a cell even in code.
+fn remedy_cell(words: &str) -> String {
+    // Renderers differ on whether `\\|` ends a cell, so code cannot contain `\|`.
+    if text::cut(words, words.len()).contains(r"\|") {
+        return escape(words);
+    }
+    text::cut_with_code(words, 4_000, escape_letter, |letter| (letter == '|').then_some(r"\|"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_code_of_a_remedy_is_markdown() {
+        let words = "<b> `a_b | c` [d]\n`e\nf`";
+        assert_eq!(remedy(words), r"\<b> `a_b | c` \[d\] \`e f\`");
+        assert_eq!(remedy_cell(words), r"\<b> `a_b \| c` \[d\] \`e f\`");
+        assert_eq!(remedy_cell(r"`a\|<b>`"), r"\`a\\\|\<b>\`");
+    }
+
+    #[test]
+    fn a_command_is_never_cut() {
+        assert_eq!(remedy(&format!("Run `rm /{}`", "x".repeat(5_000))), "Run …");
+    }
 }

@@ -20,8 +20,9 @@ pub struct Discord;
 
 impl Chat for Discord {
     const NAME: &'static str = "Discord";
-    /// An embed holds 6,000 characters, including three links, and its description 4,096.
-    const FORMAT: Format = Format::new(4_096).with_link(600).with_escape(escape_markdown);
+    /// An embed holds 6,000 characters, including three links, and its description 4,096. Discord shows code
+    /// literally, so it is not escaped.
+    const FORMAT: Format = Format::new(4_096).with_link(600).with_escape(escape_markdown).with_code(|_| None);
     const EDITS: bool = true;
     const CHANNEL_PARAMETER: Option<&'static str> = Some("thread_id");
     const NEEDS_BODY: bool = false;

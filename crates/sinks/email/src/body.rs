@@ -6,6 +6,7 @@ use tidegate_chat::{Message, Part, escape_html};
 
 const FONT: &str = "font-family:-apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif";
 const LABEL: &str = "margin:16px 0 2px;font-size:13px;font-weight:600;color:#59636e";
+const CODE: &str = "padding:1px 4px;border-radius:4px;background:#eff1f3;font-size:14px;white-space:pre-wrap";
 const BUTTON: &str = "display:inline-block;margin:0 8px 8px 0;padding:10px 18px;border:1px solid #0b5cad;\
                       border-radius:6px;color:#0b5cad;font-weight:600;text-decoration:none";
 
@@ -23,7 +24,7 @@ pub(crate) fn plain(message: &Message) -> String {
 pub(crate) fn html(message: &Message) -> String {
     let section = |title: &str, html: &str| format!("<div style=\"{LABEL}\">{title}</div>\n<div>{html}</div>");
     let parts = message.fields.iter().chain(&message.texts);
-    let mut sections: Vec<String> = parts.map(|part| section(part.title, &escaped(&part.text))).collect();
+    let mut sections: Vec<String> = parts.map(|part| section(part.title, &with_code(part))).collect();
     if let Some(command) = &message.guide_command {
         sections.push(section("Guide", &format!("<code style=\"font-size:14px\">{}</code>", escaped(command))));
     }
@@ -52,6 +53,15 @@ pub(crate) fn html(message: &Message) -> String {
         buttons = buttons.join("\n"),
         footer = escaped(&message.footer),
     )
+}
+
+/// Escapes the text of a part, and formats its code.
+fn with_code(part: &Part) -> String {
+    let spans = part.spans().into_iter().map(|span| {
+        let html = escaped(span.text);
+        if span.is_code { format!("<code style=\"{CODE}\">{html}</code>") } else { html }
+    });
+    spans.collect()
 }
 
 /// Escapes a text for an element or an attribute in double quotes, and keeps its line breaks.

@@ -11,7 +11,7 @@ use crate::body;
 use crate::fields::Custom;
 
 /// Gmail clips HTML above about 100 kB.
-pub(crate) const FORMAT: Format = Format::new(12_000).with_text(6_000);
+pub(crate) const FORMAT: Format = Format::new(12_000).with_text(6_000).with_code(|_| None);
 
 /// These headers stop automatic replies.
 const AUTOMATIC: [(&str, &str); 2] = [("Auto-Submitted", "auto-generated"), ("X-Auto-Response-Suppress", "All")];

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use serde_json::{Value, json};
-use tidegate_chat::{Access, Call, Chat, Format, Message, Reply, escape_html};
+use tidegate_chat::{Access, Call, Chat, Format, Message, Part, Reply, escape_html};
 use tidegate_sink::{Rate, SinkErrorKind};
 
 /// Without this parameter, Google Chat ignores the key of the thread.
@@ -21,7 +21,7 @@ impl Chat for GoogleChat {
     const NAME: &'static str = "Google Chat";
     /// A message holds 32,000 bytes, and an escaped character takes up to five. The text and the card are escaped in
     /// different ways, so the format escapes nothing.
-    const FORMAT: Format = Format::new(4_096);
+    const FORMAT: Format = Format::new(4_096).with_code(|_| None);
     const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
@@ -67,12 +67,12 @@ impl Chat for GoogleChat {
 fn widgets(message: &Message) -> Vec<Value> {
     let paragraph = |html: String| json!({ "textParagraph": { "text": html } });
     let titled = |title: &str, text: &str| {
-        let separator = if text.contains('\n') { "<br>" } else { " " };
-        paragraph(format!("<b>{title}:</b>{separator}{}", html(text)))
+        let separator = if text.contains("<br>") { "<br>" } else { " " };
+        paragraph(format!("<b>{title}:</b>{separator}{text}"))
     };
     let parts = message.fields.iter().chain(&message.texts);
-    let mut widgets: Vec<Value> = parts.map(|part| titled(part.title, &part.text)).collect();
-    widgets.extend(message.guide_command.iter().map(|command| titled("Guide", command)));
+    let mut widgets: Vec<Value> = parts.map(|part| titled(part.title, &with_code(part))).collect();
+    widgets.extend(message.guide_command.iter().map(|command| titled("Guide", &html(command))));
     if !message.links.is_empty() {
         let links = message.links.iter();
         let buttons = links.map(|link| json!({ "text": link.title, "onClick": { "openLink": { "url": link.url } } }));
@@ -80,6 +80,15 @@ fn widgets(message: &Message) -> Vec<Value> {
     }
     widgets.push(paragraph(format!("<i>{}</i>", html(&message.footer))));
     widgets
+}
+
+/// Escapes the text of a part, and formats its code.
+fn with_code(part: &Part) -> String {
+    let spans = part.spans().into_iter().map(|span| {
+        let text = html(span.text);
+        if span.is_code { format!("<code>{text}</code>") } else { text }
+    });
+    spans.collect()
 }
 
 fn html(text: &str) -> String {

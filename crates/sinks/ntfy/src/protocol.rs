@@ -22,7 +22,7 @@ pub struct Ntfy {
 impl Chat for Ntfy {
     const NAME: &'static str = "ntfy";
     /// A longer message becomes an attachment. The request, with its escapes and three links, holds 8,192 bytes.
-    const FORMAT: Format = Format::new(2_500).with_bytes(4_095).with_link(500);
+    const FORMAT: Format = Format::new(2_500).with_bytes(4_095).with_link(500).with_code(|_| None);
     const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {

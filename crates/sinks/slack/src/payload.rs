@@ -14,12 +14,14 @@ const SEARCH_ID: Uuid = Uuid::from_u128(0x6b1e_83d7_0c54_5f29_9a46_e27d_31b8_c05
 /// 4,000 in the text of an edit. The limits of the parts stay below these, and leave room for links and buttons.
 const BLOCKS: Format = Format::new(13_000 - BLOCKS_LINKS)
     .with_escape(escape_html)
+    .with_code(escape_html)
     .with_title(500)
     .with_text(2_500)
     .with_field(600)
     .with_list(1_500);
 const PLAIN: Format = Format::new(4_000 - PLAIN_LINKS)
     .with_escape(escape_html)
+    .with_code(escape_html)
     .with_title(400)
     .with_text(PLAIN_TEXT)
     .with_field(300)

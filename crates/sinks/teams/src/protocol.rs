@@ -17,7 +17,7 @@ pub struct Teams;
 impl Chat for Teams {
     const NAME: &'static str = "Microsoft Teams";
     /// A message holds about 28 KB. A larger one is accepted and never posted.
-    const FORMAT: Format = Format::new(4_096);
+    const FORMAT: Format = Format::new(4_096).with_code(|_| None);
     const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
@@ -71,11 +71,14 @@ fn card(message: &Message) -> Value {
     };
     let bold = |text: &str| json!({ "type": "TextRun", "text": text, "weight": "Bolder" });
     let plain = |text: &str| json!({ "type": "TextRun", "text": text });
+    let code = |text: &str| json!({ "type": "TextRun", "text": text, "fontType": "Monospace" });
     let status = heading(&format!("{}: ", message.status), color);
     let mut body = vec![paragraph(&[status, heading(&message.title, "Default")])];
     for part in message.fields.iter().chain(&message.texts) {
         let separator = if part.text.contains('\n') { '\n' } else { ' ' };
-        body.push(paragraph(&[bold(&format!("{}:{separator}", part.title)), plain(&part.text)]));
+        let mut runs = vec![bold(&format!("{}:{separator}", part.title))];
+        runs.extend(part.spans().iter().map(|span| if span.is_code { code(span.text) } else { plain(span.text) }));
+        body.push(paragraph(&runs));
     }
     body.extend(message.guide_command.iter().map(|command| paragraph(&[bold("Guide: "), plain(command)])));
     body.push(paragraph(&[json!({ "type": "TextRun", "text": message.footer, "size": "Small", "isSubtle": true })]));

@@ -22,7 +22,7 @@ pub struct Telegram {
 impl Chat for Telegram {
     const NAME: &'static str = "Telegram";
     /// A message holds 4,096 characters, including the addresses of up to three links.
-    const FORMAT: Format = Format::new(2_500).with_link(500);
+    const FORMAT: Format = Format::new(2_500).with_link(500).with_code(|_| None);
     const EDITS: bool = true;
     const NEEDS_BODY: bool = false;
 

@@ -18,7 +18,9 @@ impl Text {
         text.content.push('\n');
         for part in message.fields.iter().chain(&message.texts) {
             text.add_title(part.title, if part.text.contains('\n') { '\n' } else { ' ' });
-            text.add(&part.text, None);
+            for span in part.spans() {
+                text.add(span.text, span.is_code.then_some("code"));
+            }
         }
         if let Some(command) = &message.guide_command {
             text.add_title("Guide", ' ');

@@ -148,3 +148,10 @@ async fn an_acknowledgement_of_a_deleted_message_is_posted_without_a_notificatio
     let flags: Vec<_> = server.received().iter().map(|one| flags(one.request.body())).collect();
     assert_eq!(flags, [None, None, Some(4_096)]);
 }
+
+#[tokio::test]
+async fn a_command_is_code_without_backslashes_and_is_never_cut() {
+    let remedy = format!("*Run* `a_b | [c](https://d)`, ``e`` or `rm /{}`", "x".repeat(5_000));
+    let message = messages(IssueEvent { remedy: remedy.into(), ..sample::issue() }, []).await.remove(0);
+    assert!(message.contains(r"\*Run\* `a_b | [c](https://d)`, \`\`e\`\` or …"), "{message}");
+}

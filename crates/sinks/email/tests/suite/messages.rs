@@ -103,3 +103,12 @@ async fn a_configured_subject_adds_no_header_and_fits_a_line() {
     assert_eq!(mail.header("Bcc"), None);
     assert!(mail.raw.lines().all(|line| line.len() <= 998));
 }
+
+#[tokio::test]
+async fn a_command_is_escaped_code_and_is_never_cut() {
+    let remedy = format!("Run `a && </code>` or `rm /{}`", "x".repeat(7_000));
+    let mail = mail_about(IssueEvent { remedy: remedy.into(), ..sample::issue() }).await;
+    assert!(mail.part("text/plain").contains("Run `a && </code>` or "));
+    let html = mail.part("text/html");
+    assert!(html.contains("\">a &amp;&amp; &lt;/code&gt;</code> or ") && !html.contains("rm /"), "{html}");
+}

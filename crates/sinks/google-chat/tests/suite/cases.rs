@@ -77,3 +77,11 @@ async fn the_probe_posts_nothing_and_finds_a_deleted_webhook() {
     assert_eq!(sink.probe().await.expect_err("deleted").kind(), Unauthorized);
     assert_eq!(channel.messages(), [""; 0]);
 }
+
+#[tokio::test]
+async fn a_command_is_escaped_code_and_is_never_cut() {
+    let remedy = format!("<b> `a && </code><users/all>` or `rm /{}`", "x".repeat(5_000));
+    let issue = IssueEvent { remedy: remedy.into(), ..sample::issue() };
+    let card = GOOGLE_CHAT.bodies(GoogleChatConfig::default(), [issue]).await[0]["cardsV2"].to_string();
+    assert!(card.contains("&lt;b&gt; <code>a &amp;&amp; &lt;/code&gt;&lt;users/all&gt;</code> or …"), "{card}");
+}

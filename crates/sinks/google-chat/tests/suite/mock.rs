@@ -32,8 +32,9 @@ fn respond(channel: &Channel, request: &Request<Bytes>) -> Response<Bytes> {
     channel.check(widgets.iter().all(|widget| widget["buttonList"]["buttons"] != json!([])), "a list has buttons");
     let mut lines = vec![text.to_owned()];
     for html in widgets.iter().filter_map(|widget| widget["textParagraph"]["text"].as_str()) {
-        let line =
-            ["<b>", "</b>", "<i>", "</i>", "<br>"].iter().fold(html.to_owned(), |html, tag| html.replace(tag, ""));
+        let line = ["<b>", "</b>", "<i>", "</i>", "<br>", "<code>", "</code>"]
+            .iter()
+            .fold(html.to_owned(), |html, tag| html.replace(tag, ""));
         channel.check(!line.contains('<'), "a paragraph has no other tags");
         lines.push(line);
     }

@@ -105,3 +105,13 @@ fn messages_are_tagged_with_the_episode_or_notification() {
     let (open, closed) = (Tag::of(&disk.open().into()), Tag::of(&disk.close().into()));
     assert_eq!(open.map(|tag| tag.id), closed.map(|tag| tag.id));
 }
+
+#[test]
+fn a_command_is_escaped_code_and_is_never_cut() {
+    let remedy = format!("Run `a && <!channel>` or `rm /{}`", "x".repeat(5_000));
+    let event: Event = IssueEvent { remedy: remedy.into(), ..sample::issue() }.into();
+    for layout in [Layout::Blocks, Layout::Plain] {
+        let body = Value::from(message(&event, layout, false).expect("a message")).to_string();
+        assert!(body.contains("Run `a &amp;&amp; &lt;!channel&gt;` or …"), "{body}");
+    }
+}

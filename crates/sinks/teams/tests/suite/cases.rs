@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tidegate_chat::ChatSink;
-use tidegate_event::Severity;
+use tidegate_event::{IssueEvent, Severity};
 use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized};
 use tidegate_sink::{Outcome, Sink};
@@ -78,4 +78,22 @@ async fn an_acknowledgement_is_a_card_without_the_colour_of_an_alert() {
     let status = &card(&body)["body"][0]["inlines"][0];
     assert_eq!([&status["text"], &status["color"]], ["Acknowledged: ", "Default"]);
     assert_eq!(card(&body)["actions"][0]["title"], "Details");
+}
+
+#[tokio::test]
+async fn a_command_is_monospace_and_is_never_cut() {
+    let remedy = format!("Run `<at>a</at> **b**` or `rm /{}`", "x".repeat(5_000));
+    let issue = IssueEvent { remedy: remedy.into(), ..sample::issue() };
+    let body = TEAMS.bodies(TeamsConfig::default(), [issue]).await.remove(0);
+    let blocks = card(&body)["body"].as_array().expect("blocks");
+    let runs = &blocks.iter().find(|block| block["inlines"][0]["text"] == "What to do: ").expect("a remedy")["inlines"];
+    assert_eq!(runs[2], json!({ "type": "TextRun", "text": "<at>a</at> **b**", "fontType": "Monospace" }));
+    assert_eq!(runs[3], json!({ "type": "TextRun", "text": " or …" }));
+}
+
+/// The mock checks the size.
+#[tokio::test]
+async fn many_commands_fit_into_a_message() {
+    let issue = IssueEvent { remedy: "`a` ".repeat(5_000).into(), ..sample::issue() };
+    assert_eq!(TEAMS.bodies(TeamsConfig::default(), [issue]).await.len(), 1);
 }

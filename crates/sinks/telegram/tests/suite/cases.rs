@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate_chat::ChatSink;
-use tidegate_event::Severity;
+use tidegate_event::{IssueEvent, Severity};
 use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized};
 use tidegate_sink::{Outcome, Sink};
@@ -135,4 +135,21 @@ async fn the_body_of_an_error_decides_if_its_status_does_not_fit() {
     assert!(matches!(&outcome, Outcome::Rejected(reason) if reason.to_string().contains("NEW_ERROR")), "{outcome:?}");
     let limited = error(400, "Bad Request: too Many Requests: retry after 8");
     assert_eq!(TELEGRAM.failure(limited).await.kind(), Throttled);
+}
+
+#[tokio::test]
+async fn a_command_is_a_code_entity_and_is_never_cut() {
+    let remedy = format!("👩 `grep @admin` or `rm /{}`", "x".repeat(5_000));
+    let issue = IssueEvent { remedy: remedy.into(), ..sample::issue() };
+    let body = TELEGRAM.bodies(TelegramConfig::default(), [issue]).await.remove(0);
+    let (before, _) = body["text"].as_str().expect("a text").split_once("grep @admin or …").expect("the remedy");
+    let code = json!({ "type": "code", "offset": before.encode_utf16().count(), "length": 11 });
+    assert!(body["entities"].as_array().expect("entities").contains(&code), "{body}");
+}
+
+/// The mock checks the number of entities.
+#[tokio::test]
+async fn many_commands_fit_into_a_message() {
+    let issue = IssueEvent { remedy: "`a` @b ".repeat(5_000).into(), ..sample::issue() };
+    assert_eq!(TELEGRAM.bodies(TelegramConfig::default(), [issue]).await.len(), 1);
 }
