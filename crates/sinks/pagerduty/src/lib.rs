@@ -71,7 +71,7 @@
 //! - Agents with the same routing key share the alerts of equal issues: the first one that closes an issue resolves the alert.
 //! - If someone resolves an alert while the issue is still open, the next update opens a new alert.
 //! - Alerts belong to their routing key. The destination is named by region, so that events waiting for delivery survive a new
-//!   key. Open issues then move to the new key with their next update, and the alerts of the old key must be resolved by hand.
+//!   key. The router then sends the open issues to the new key, and the alerts of the old key must be resolved by hand.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod builder;

@@ -66,7 +66,7 @@
 //! # Limits
 //! - Without search (a webhook, or a token without the scopes), each response lost after Slack posted the message adds a
 //!   duplicate. The sink keeps retrying, because a lost response looks the same as a lost request, and a missed issue is
-//!   worse than a duplicate. The lane backs off to one attempt every 5 min, and a bot posts again only after Slack has
+//!   worse than a duplicate. The lane backs off exponentially, and a bot posts again only after Slack has
 //!   answered its search. Grant the scopes if responses are lost often.
 //! - A search covers the last 1,000 messages since the issue opened. An older message is posted again and marked as a
 //!   possible duplicate.

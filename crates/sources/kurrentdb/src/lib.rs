@@ -34,9 +34,8 @@
 //!   a version of KurrentDB omits, and placeholders for seeds.
 //! - **Names**: a member has the address under which it is polled, once it has responded. Until then it has the address
 //!   that it advertises to clients. An address that leads to any node, such as a Kubernetes Service, names none.
-//! - **Other clusters**: gossip contains no cluster ID. Responses belong to one cluster if they share a process or an
-//!   epoch, directly, through others or with earlier rounds. A response that shares nothing belongs to another cluster
-//!   if it has a leader, or an epoch with the same number and another ID.
+//! - **Other clusters**: gossip contains no cluster ID. Responses belong to one cluster if they list a common process.
+//!   The source recognises the monitored cluster by the processes, addresses and logs of its known voters.
 //! - **Credentials** are sent only after a 401, since a node that is starting responds with 503 to any request
 //!   with credentials. A `Retry-After` of up to 6 s is honoured once until the node responds.
 //! - **Size**: the number of voters is [configured](KurrentDbBuilder::with_expected_nodes), or else the server's
@@ -67,9 +66,8 @@
 //!
 //! # Limits
 //! The source only reads, follows no redirects and uses no proxy. Gossip can have 1 MiB, metrics 16 MiB,
-//! and a cluster 32 nodes. Certificate files are read when the source is built. Clusters with the same certificates
-//! should share
-//! [`Connections`].
+//! and a cluster 32 nodes. Each new connection reads the certificate files again. Clusters with the same certificates
+//! should share [`Connections`].
 //!
 //! The source requires a tokio runtime with timers and I/O.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
