@@ -1,4 +1,7 @@
 //! The positions of the senders, by which the central agent recognises repeated events.
+//!
+//! Lines count again if the state directory of a node is replaced, or if `tidegate replay` runs on the node. With a log
+//! integration, a takeover just after a batch can also count that batch twice.
 
 use std::collections::BTreeMap;
 

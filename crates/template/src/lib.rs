@@ -42,6 +42,9 @@
 //!
 //! `{{ opened_at | datetimeformat("%H:%M", tz="Europe/Berlin") }}` formats a time in a time zone.
 //!
+//! Unlike in Jinja2, `tojson` does not escape non-ASCII characters, and `urlencode` writes a space as `%20` even in a
+//! map. A namespace cannot contain itself, and `*` repeats only lists of up to 64 items or 4 KiB.
+//!
 //! A template has at most 64 KiB, and 500 operators in one tag. Rendering ends after 100,000 steps; 64 bytes of data count as
 //! a step. Templates run on a thread of their own, so they need no stack of the caller.
 //!

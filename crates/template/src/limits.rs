@@ -1,4 +1,7 @@
 //! Limits for the size of a template, and for the time, memory and stack that it takes.
+//!
+//! The limit on steps does not interrupt a single operation. Converting a huge list to text, as in `([1] * 99999999) ~
+//! ''`, can hang the agent or exhaust its memory.
 
 use std::thread;
 

@@ -1,4 +1,7 @@
 //! Whether a cluster with a leader commits writes. Its gossip stays healthy while a disk hangs.
+//!
+//! A leader keeps its role while its disk hangs. On an idle cluster, the fault becomes visible only after a client has
+//! tried to write.
 
 use tidegate_event::Name;
 use tidegate_event::internal::host;

@@ -1,4 +1,6 @@
 //! The signs of a failing archive. No metric shows one, and the archiver retries an upload for ever.
+//!
+//! This is based on the server's source code, and has not been tested against a real server.
 
 use tidegate_event::{LogLevel, LogRecord, Severity};
 

@@ -1,4 +1,6 @@
 //! The signs of an auto-scavenge that has ended. Only a restart of the node starts it again.
+//!
+//! This is based on the server's source code, and has not been tested against a real server.
 
 use tidegate_event::{LogRecord, Severity};
 

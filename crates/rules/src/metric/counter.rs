@@ -1,11 +1,15 @@
 //! The value of one series of samples: the last one, or the rate of a counter.
+//!
+//! A rate is the increase divided by the elapsed time. Prometheus extrapolates instead, so its rate can cross a
+//! threshold one sample earlier or later.
 
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{desaturate, saturate};
 
 use super::settings::Settings;
 
-/// About the most steps that a counter keeps. Shorter ones are merged.
+/// About the most steps that a counter keeps. Shorter ones are merged, so the start of the period is accurate
+/// to about 3 %.
 const STEPS: i64 = 32;
 /// The longest time for which samples are ignored after the clock was set back, in milliseconds.
 const LONGEST_DELAY: i64 = 600_000;

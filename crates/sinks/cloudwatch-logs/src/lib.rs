@@ -53,6 +53,8 @@
 //!   hours in the future are rejected without a request, by the service's clock if this machine's is wrong.
 //! - Log lines over 1,048,550 bytes are [cut or split](Oversize). Texts of issues and notifications are cut. If the
 //!   service refuses a line over 256 KiB and accepts its shortened form, the limit is 256 KiB until the next start.
+//! - If one piece of a split line fails, the earlier pieces are sent again too.
+//! - If a 200 response has an incomplete body, all events count as delivered, including any that AWS has rejected.
 //! - A stream gets one request at a time, and up to four streams are written in parallel. After a failure no more
 //!   requests start. After throttling, streams are written one by one until a delivery succeeds.
 //! - A log line can be stored after later ones of its stream, if only its own request failed or during the search for

@@ -18,9 +18,14 @@ use crate::piece::{Piece, dimensions, minute};
 
 const MINUTE: i64 = 60;
 /// How far a close can be ahead. Each return of an issue within a minute moves its close a minute further.
+///
+/// Once the close is this far ahead, the alarm stays on until the issue closes again.
 const MAX_AHEAD: i64 = 10 * MINUTE;
 
 /// The closes that were written to a minute that has not passed yet. A new episode has no receipt that could show them.
+///
+/// They are not saved. If an issue opens, closes and recurs within a minute, a restart or reload in between leaves the
+/// alarm off until the issue next changes.
 #[derive(Debug, Default)]
 pub(crate) struct RecentCloses(Mutex<HashMap<IssueKey, i64>>);
 

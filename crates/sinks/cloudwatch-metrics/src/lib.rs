@@ -60,6 +60,8 @@
 //! different values and 30 dimensions, and values go up to 2^360. Values below 2^-359 are sent as 0. Samples over two
 //! weeks old, more than two hours in the future, without a name or with more dimensions are rejected.
 //!
+//! `PutMetricData` does not support resource-level permissions, so an IAM policy needs a namespace condition.
+//!
 //! A probe writes nothing, as metrics cannot be deleted. It checks the credentials and the region, but not the
 //! permission `cloudwatch:PutMetricData`. Therefore it does not end a pause for credentials; the next sample or issue
 //! does.

@@ -182,6 +182,8 @@ impl<'a> Conversation<'a> {
             _ if pages_again => (Next::Change(Change::Close), &[]),
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
+            // A Jira Service Management key cannot look up alerts. A repeated creation only increases the count of the
+            // alert, but a note can appear twice.
             (false, true) if !is_jsm => (Next::Lookup(0), &[]),
             // If the alert exists, creating it again does not change its text.
             (false, true) if issue.sequence > 1 => (Next::Change(Change::Create), &[Change::Note]),

@@ -72,6 +72,8 @@
 //! - If a creation may have been applied earlier, the sink looks up the alias up to four times within 8 s, as the alert
 //!   may be queued. It updates an open alert and otherwise creates one. If the earlier creation had an older text, the
 //!   sink also sends an update, after the creation is applied: an update that overtook it would find no alert.
+//! - If an issue is acknowledged before its alert exists, the sink creates the alert first. That alert can notify
+//!   people.
 //! - An update consists of three requests. If any is rejected, the update is rejected, and the reason lists the applied
 //!   parts.
 //! - A status request that returns 5xx is repeated in the next round. With a 429 or a `Retry-After`, the delivery ends

@@ -1,6 +1,8 @@
 //! Keeps the names and labels of scraped series through the translation of Prometheus and compatible receivers.
 //!
 //! They append the unit to a name, move or add `_total` to the end for a monotonic sum, and overwrite `job` and `instance`.
+//!
+//! The sink sends no staleness markers, so queries return a series for five more minutes after it has ended.
 
 use std::borrow::Cow;
 

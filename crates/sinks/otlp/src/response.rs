@@ -66,6 +66,7 @@ impl Reply {
             }
             Verdict::Accepted => Self::Accepted,
             Verdict::Rejected if status == StatusCode::PAYLOAD_TOO_LARGE => Self::TooLarge(reason()),
+            // Loki may have stored the valid events of a rejected request, so it can receive them twice.
             Verdict::Failed(SinkErrorKind::Unavailable) if is_protobuf && is_final(status) => Self::Rejected(reason()),
             Verdict::Rejected if status != StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::Rejected(reason()),
             Verdict::Rejected => Self::Failed(error(SinkErrorKind::Misconfigured).with_advice(USE_HTTP_PORT)),

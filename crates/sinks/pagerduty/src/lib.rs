@@ -67,6 +67,11 @@
 //!   disabled or its events are not routed.
 //! - PagerDuty processes accepted events in an order of its own. A `trigger` delayed in the network beyond its timeout may
 //!   arrive after the `resolve` that followed it. It then opens an alert that someone must resolve by hand.
+//! - If an issue is acknowledged before it reaches PagerDuty, the sink opens the incident and acknowledges it 3 s
+//!   later. PagerDuty can send the first page in that time.
+//! - With an API key, an issue that has incidents in several integrations can cause an extra page. That happens if the
+//!   agent restarts before it has forwarded an acknowledgement, or if a group changes while its incident in another
+//!   service is acknowledged.
 //! - PagerDuty never lowers the severity of an alert or the urgency of its incident.
 //! - Agents with the same routing key share the alerts of equal issues: the first one that closes an issue resolves the alert.
 //! - If someone resolves an alert while the issue is still open, the next update opens a new alert.

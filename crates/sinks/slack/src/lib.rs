@@ -73,6 +73,8 @@
 //! - Slack allows apps distributed outside its marketplace only one search a minute, with 15 messages. The search continues
 //!   with each attempt, while other messages are posted. If Slack delays it for over 2 min, the message is posted again
 //!   and marked as a possible duplicate. Use an internal app of your workspace, which has no such limit.
+//! - Slack searches only by the ID of a channel. If the channel is configured as `#name`, the sink cannot search until
+//!   it has posted or edited a message there since its start.
 //! - After a lost response, a reply can appear twice in a thread. Replies are not marked as possible duplicates.
 //! - Messages are recognised by their episode or notification. If two integrations post the same issue to one channel, one
 //!   may edit the other's message after a lost response.

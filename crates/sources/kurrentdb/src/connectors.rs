@@ -1,4 +1,6 @@
 //! Reads the states of the leader's connectors. Their metrics come from a closed library, and have no reliable names.
+//!
+//! This is based on the server's source code, and has not been tested against a real server.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,6 @@
 //! Reads the expiry date of a node's license.
+//!
+//! This is based on the server's source code, and has not been tested against a real server.
 
 use std::time::Duration;
 

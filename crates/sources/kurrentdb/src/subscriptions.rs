@@ -1,4 +1,6 @@
 //! Completes the metrics of persistent subscriptions by the leader's list, which shows deleted and faulted ones.
+//!
+//! Without the list, the issues of a deleted subscription stay open, and only the log shows a fault.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -133,6 +133,7 @@ impl Endpoint {
     /// Returns the name of the node. `is_shared`: another target has the same address.
     fn node(&self, is_shared: bool) -> String {
         let Self { address, path, .. } = self;
+        // A query can contain a secret, so the name has only its hash.
         let hash = |text: &str| Labels::from_iter([("query", text)]).fingerprint().split_off(8);
         if let Some(probed) = self.query.as_deref().and_then(probed_address) {
             // Always with the hash: other sources may probe the same host with another module or exporter.

@@ -21,7 +21,7 @@ const TEXT: (&str, &str) = ("content-type", "text/plain; version=0.0.4");
 const OPEN_METRICS: (&str, &str) = ("content-type", "application/openmetrics-text; version=1.0.0");
 const HTML: (&str, &str) = ("content-type", "text/html");
 
-/// `docs/internals/sources.md` lists the differences.
+/// The responses that are compared with Prometheus. The differences are those from version 2.42.
 const PAGES: &[Page] = &[
     ("plain", 200, TEXT, b"a 1\n", None),
     ("no-final-line-feed", 200, TEXT, b"a 1\nb 2", None),

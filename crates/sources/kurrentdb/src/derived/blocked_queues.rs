@@ -1,4 +1,7 @@
 //! Finds the queues of a node that are busy with one message. The server records a wait only when a message leaves.
+//!
+//! Only servers up to 25.1 report the busy time. One blocked worker among several is not detected, because the messages
+//! of the other workers still leave the queue.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
 //! Finds a default secondary index that no longer follows the log. A user's index may have been stopped on purpose.
+//!
+//! This is based on the server's source code, and has not been tested against a real server.
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::INDEX_STALLED;

@@ -120,6 +120,8 @@ impl Identity<'_> {
     }
 
     /// Returns whether new processes are the known voters: one continues its log, or they list two of their addresses.
+    ///
+    /// A restored copy has the same epochs, so a common epoch does not identify the cluster.
     fn has_restarted_voters(self, group: &Group<'_>) -> bool {
         let voters = || self.members.voters().filter(|voter| voter.last_seen.is_some());
         let listed = voters().filter(|voter| group.0.iter().any(|(_, view)| voter.is_listed_in(view))).count();

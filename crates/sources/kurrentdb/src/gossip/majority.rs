@@ -95,6 +95,7 @@ impl Majority {
         let was_alone = self.saved.lone_leader.as_ref().is_some_and(|lone| lone.process == leader.instance);
         let is_alone = voters == 1 && (was_alone || successes(responses).any(has_no_peers));
         self.of_leader = reported.get(&leader.instance).copied();
+        // A leader that commits writes has a majority, so its cluster cannot be larger than this.
         self.at_most = self.of_leader.or((has_committed || is_alone).then(|| 2 * voters - 1));
     }
 

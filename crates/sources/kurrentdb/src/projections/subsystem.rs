@@ -1,4 +1,7 @@
 //! Requests the list of projections, and finds out why there is none.
+//!
+//! Without the list, alerts lack the reason of a fault, and the issues of a deleted projection stay open. A projection
+//! that hangs at its start or at 100 % is not detected.
 
 use futures::future::join_all;
 use http::StatusCode;

@@ -1,4 +1,6 @@
 //! Reads the details of a subscription whose checkpoint does not advance. They show whether that is a problem.
+//!
+//! Without the details, the detector assumes the server's default message timeout of 30 s.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tidegate_detect::internal::{MAX_RETRIES, MESSAGE_TIMEOUT, RETRY_MESSAGES, WAITING_MESSAGES};
