@@ -45,6 +45,8 @@ mod evidence;
 #[cfg(test)]
 #[path = "programs/232e2cba/lane/lane.rs"]
 mod lane;
+#[cfg(test)]
+mod uptime;
 
 #[cfg(test)]
 #[path = "programs"]

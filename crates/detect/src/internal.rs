@@ -7,7 +7,7 @@ use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, S
 pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
-pub use crate::consensus::{LINK_PAUSE, SetupWarning};
+pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
 pub use crate::consumer_reading::{
     Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT, ProjectionReading, SubscriptionReading,
 };

@@ -4,14 +4,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::Course;
-use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Variation};
+use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Impact, Variation};
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
 use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
+use tidegate_event::internal::Kind;
 use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use clusters::Clusters;
-pub use figures::{ClusterFigures, DailyPoint, VolumeFigures};
+pub use figures::{ClusterFigures, DailyPoint, DailyUptime, VolumeFigures};
 use gossip::{Gossip, Pauses};
 use recent_lines::RecentLines;
 use series::Series;
@@ -23,12 +24,14 @@ mod days;
 mod figures;
 mod gossip;
 mod meters;
+mod past;
 pub(crate) mod recent_lines;
 mod record;
 mod series;
 #[cfg(test)]
 mod tests;
 mod traces;
+mod uptime;
 
 /// The limits for the memory: about 150 MB if all are reached, and 6 kB for a usual node.
 const MAX_NODES: usize = 10_000;
@@ -234,10 +237,24 @@ impl Readings {
         self.lock().clusters.figures(cluster, now)
     }
 
+    /// Returns the effect on clients that the last gossip round of a cluster has shown.
+    #[doc(hidden)]
+    pub fn impact(&self, cluster: Option<&Name>) -> Option<Impact> {
+        self.lock().clusters.impact(cluster)
+    }
+
+    /// Records an event of an issue, so that the uptime counts the same outages as the alerts.
+    pub(crate) fn observe_issue(&self, issue: &IssueEvent) {
+        if Kind::of(&issue.key).is_some_and(|kind| kind.name == ClusterConsensus::UNAVAILABLE) {
+            let has_issue = !issue.is_closed() && !issue.is_recovered();
+            self.lock().clusters.set_outage(issue.key.resource().cluster.as_ref(), has_issue);
+        }
+    }
+
     /// Passes the readings to a new router, whose sources have to renew the advice and the gossip.
     pub(crate) fn inherit(&self, now: DateTime<Utc>) {
         let mut state = self.lock();
-        state.clusters.clear_advice();
+        state.clusters.inherit();
         for gossip in state.nodes.values_mut().filter_map(|node| node.gossip.as_mut()) {
             gossip.inherited_at = Some(now);
         }
@@ -257,6 +274,11 @@ impl Readings {
 
     pub(crate) fn expire_daily(&self, now: DateTime<Utc>) {
         self.lock().clusters.daily.expire(now);
+    }
+
+    /// Lets the next changes include the uptime since its last save.
+    pub(crate) fn save_uptime(&self) {
+        self.lock().clusters.save_uptime();
     }
 
     /// Returns up to `count` unsaved changes of the daily history.
@@ -368,7 +390,8 @@ impl State {
                 node.gossip = None;
             }
         }
-        self.clusters.add_round(views, &round.state);
+        let interval = self.nodes.of(&views.resource.cluster).find_map(|(_, node)| node.pauses.interval());
+        self.clusters.add_round(views, &round.state, interval);
         self.traces.add_round(&views.resource, &round.state, views.at);
         for polled in &views.nodes {
             let resource = views.resource.clone().with_node(polled.node.clone());

@@ -32,7 +32,7 @@ pub(super) struct NoLeader {
     reporters: Vec<Name>,
     failed: Vec<(Name, ViewError)>,
     /// False if the nodes that were not read may be running, and are enough for a majority of their own.
-    is_certain: bool,
+    pub(super) is_certain: bool,
 }
 
 impl Availability {

@@ -9,7 +9,7 @@ use crate::clock::to_ms;
 use crate::figure::elapsed;
 
 /// How long a write or a writer must wait, in milliseconds. A healthy disk can stall for several seconds.
-const LONGEST_STALL: i64 = 20_000;
+pub(super) const LONGEST_STALL: i64 = 20_000;
 /// From this wait on, a write or a writer is a pending issue.
 const NOTABLE_STALL: i64 = 4_000;
 
@@ -53,7 +53,7 @@ pub(super) fn waiting_writers(state: &ClusterState, cluster: &Resource) -> Vec<(
     state.nodes.iter().filter_map(describe).collect()
 }
 
-fn commits(state: &ClusterState, leader: &Name, limit: i64) -> Commits {
+pub(super) fn commits(state: &ClusterState, leader: &Name, limit: i64) -> Commits {
     let (mut nodes, waited) = match &state.commits {
         tidegate_event::Commits::Waiting { waited, .. } if to_ms(*waited) < limit => return Commits::Undecided,
         tidegate_event::Commits::Waiting { nodes, waited } => (nodes.clone(), to_ms(*waited)),

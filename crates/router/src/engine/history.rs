@@ -53,6 +53,13 @@ impl History {
         let (readings, state) = (parts.readings.clone(), parts.state.clone());
         readings.set_limits(&parts.detectors);
         readings.inherit(parts.clock.now());
+        for event in saved.events.values() {
+            if let Event::Issue(issue) = &**event
+                && !issue.is_closed()
+            {
+                readings.observe_issue(issue);
+            }
+        }
         readings.load_daily(&*state).await.map_err(|error| failed("cannot read the daily history", error))?;
         let stories =
             Stories::load(&*state, &saved.events).await.map_err(|error| failed("cannot read the stories", error))?;
@@ -132,6 +139,7 @@ impl History {
         log_source: Option<&Name>,
     ) -> impl Iterator<Item = Change> + use<> {
         issue_changed(event);
+        self.readings.observe_issue(event);
         self.evidence.observe(event, log_source, &self.readings);
         if event.is_closed() {
             self.closed.add(self.recaps.at_worst(event));
@@ -241,6 +249,9 @@ impl History {
         if self.swept_at.elapsed() >= SWEEP {
             self.swept_at = Instant::now();
             self.readings.expire_daily(now);
+        }
+        if is_last {
+            self.readings.save_uptime();
         }
         self.readings.take_changes(if is_last { usize::MAX } else { PER_TICK })
     }

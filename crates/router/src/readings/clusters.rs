@@ -3,22 +3,25 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use chrono::{DateTime, Utc};
-use tidegate_detect::internal::Advice;
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::{Advice, Impact};
 use tidegate_detect::kinds::FigureInput;
 use tidegate_event::{ClusterState, ClusterViews, Name, Presence, Resource, Sample};
 
 use super::daily::Daily;
 use super::days::KEPT_DAYS;
 use super::meters::{LogMeter, NodeMeters, Timed, Volume};
+use super::uptime::UptimeMeter;
 use super::{ClusterFigures, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
 
 #[derive(Debug, Default)]
 pub(super) struct Clusters {
     all: BTreeMap<Resource, Cluster>,
     nodes: Nodes<NodeMeters>,
+    /// The clusters whose `cluster-unavailable` is open. After a start, they have had no round yet.
+    outages: BTreeSet<Resource>,
     pub(super) daily: Daily,
 }
 
@@ -28,6 +31,7 @@ struct Cluster {
     /// The only leader in the last round.
     leader: Option<Resource>,
     log: LogMeter,
+    uptime: UptimeMeter,
     advice: Vec<String>,
 }
 
@@ -45,11 +49,15 @@ impl Clusters {
         }
     }
 
-    pub(super) fn add_round(&mut self, round: &ClusterViews, state: &ClusterState) {
+    /// Records a gossip round. `interval`: the regular time between two rounds, if it is known.
+    pub(super) fn add_round(&mut self, round: &ClusterViews, state: &ClusterState, interval: Option<TimeDelta>) {
         let resource = key(round.resource.cluster.as_ref());
         let Some(cluster) = entry(&mut self.all, resource.clone()) else { return };
         cluster.at = round.at;
         self.daily.watch(&resource, round.at);
+        let impact = Impact::of(round, state);
+        let measured = cluster.uptime.add(round.at, impact, interval, self.outages.contains(&resource));
+        self.daily.add_uptime(&resource, &measured, impact == Impact::None);
         let former = cluster.leader.take();
         let Some(leader) = state.leader().filter(|leader| leader.presence == Presence::Up) else { return };
         let leading = resource.clone().with_node(leader.name.clone());
@@ -65,13 +73,38 @@ impl Clusters {
         }
     }
 
+    pub(super) fn impact(&self, name: Option<&Name>) -> Option<Impact> {
+        self.all.get(&key(name))?.uptime.impact()
+    }
+
+    /// Records whether `cluster-unavailable` is open.
+    pub(super) fn set_outage(&mut self, name: Option<&Name>, has_issue: bool) {
+        let resource = key(name);
+        if !has_issue {
+            self.outages.remove(&resource);
+        } else if self.outages.insert(resource.clone())
+            && let Some(cluster) = self.all.get_mut(&resource)
+        {
+            self.daily.add_uptime(&resource, &cluster.uptime.confirm(), true);
+        }
+    }
+
+    /// Lets the next save include the latest uptime of all polled clusters.
+    pub(super) fn save_uptime(&mut self) {
+        for (resource, _) in self.all.iter().filter(|(_, cluster)| cluster.uptime.impact().is_some()) {
+            self.daily.request_save(resource);
+        }
+    }
+
     pub(super) fn set_advice(&mut self, advice: &Advice, sample: &Sample) {
         let Some(cluster) = entry(&mut self.all, key(sample.resource.cluster.as_ref())) else { return };
         cluster.at = sample.at;
         cluster.advice.clone_from(&advice.0);
     }
 
-    pub(super) fn clear_advice(&mut self) {
+    /// Removes what a new router has to renew: the advice and the open outages.
+    pub(super) fn inherit(&mut self) {
+        self.outages.clear();
         for cluster in self.all.values_mut() {
             cluster.advice.clear();
         }
@@ -126,6 +159,7 @@ impl Clusters {
         if let Some(history) = self.daily.get(&resource) {
             figures.bytes_per_day = history.days.average(now.date_naive());
             figures.days = history.days.recent(KEPT_DAYS, now.date_naive()).to_vec();
+            figures.uptime = history.uptime.recent(now.date_naive());
             figures.last_scavenge_at = history.last_scavenge_at;
             figures.watched_since = history.watched_since;
         }

@@ -2,22 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, NaiveDate, Utc};
 use tidegate_event::Resource;
 use tidegate_store::Change;
 
 use super::days::{Days, KEPT_DAYS};
 use super::record;
+use super::uptime::{Measured, Uptime};
 
 /// The limit for the memory: about 80 MB. It has room for four volumes on each node that has readings.
 const MAX_HISTORIES: usize = 50_000;
 /// The time between two saves while a scavenge runs.
 const SCAVENGE_SAVE_SECONDS: i64 = 600;
+/// The time between two saves of the uptime. A crash turns at most this much into time without data.
+const UPTIME_SAVE_SECONDS: i64 = 600;
+/// The same during an outage.
+const OUTAGE_SAVE_SECONDS: i64 = 60;
 
-/// The writes of a cluster, or the used space of a volume. A volume has only `days`.
+/// The writes and the uptime of a cluster, or the used space of a volume. A volume has only `days`.
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) days: Days,
+    pub(super) uptime: Uptime,
     /// The position in the log up to which the days count. The writes since the last save follow from it after a restart.
     pub(super) position: Option<(DateTime<Utc>, u64)>,
     pub(super) watched_since: Option<DateTime<Utc>>,
@@ -65,6 +71,32 @@ impl Daily {
         });
     }
 
+    /// Adds the time of a gossip round. `is_urgent`: whether an interruption in it needs a save at once, as at its start and end.
+    pub(super) fn add_uptime(&mut self, cluster: &Resource, measured: &Measured, is_urgent: bool) {
+        let crosses = |seconds: i64| {
+            let mut periods = measured.monitored.iter();
+            periods.any(|period| period.start.timestamp() / seconds != period.end.timestamp() / seconds)
+        };
+        let has_outage = !measured.interruptions.is_empty();
+        self.update(cluster, |history| {
+            history.uptime.add(measured);
+            crosses(UPTIME_SAVE_SECONDS) || (has_outage && (is_urgent || crosses(OUTAGE_SAVE_SECONDS)))
+        });
+    }
+
+    /// Lets the next save include a history.
+    pub(super) fn request_save(&mut self, resource: &Resource) {
+        self.update(resource, |_| true);
+    }
+
+    /// Adds bytes to a day of the writes or of the used space.
+    pub(super) fn add_bytes(&mut self, resource: &Resource, date: NaiveDate, bytes: f64) {
+        self.update(resource, |history| {
+            history.days.add(date, bytes);
+            true
+        });
+    }
+
     /// Keeps the first measurement of each day.
     pub(super) fn add_used(&mut self, volume: &Resource, at: DateTime<Utc>, bytes: f64) {
         self.update(volume, |history| {
@@ -101,7 +133,8 @@ impl Daily {
     pub(super) fn expire(&mut self, now: DateTime<Utc>) {
         self.remove(|_, history| {
             let noted = history.watched_since.max(history.last_scavenge_at).map(|at| at.date_naive());
-            let last = history.days.all().last().map(|point| point.date).max(noted);
+            let monitored = history.uptime.0.last().map(|day| day.date);
+            let last = history.days.all().last().map(|point| point.date).max(noted).max(monitored);
             last.is_none_or(|last| (now.date_naive() - last).num_days() >= i64::from(KEPT_DAYS))
         });
     }

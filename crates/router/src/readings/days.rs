@@ -44,9 +44,7 @@ impl Days {
         if to <= from || (to - from).num_days() >= i64::from(KEPT_DAYS) {
             return;
         }
-        for date in from.date_naive().iter_days().take_while(|date| *date <= to.date_naive()) {
-            let midnight = date.and_time(NaiveTime::MIN).and_utc();
-            let part = (to - midnight).min(TimeDelta::days(1)) - (from - midnight).max(TimeDelta::zero());
+        for (date, part) in split(from, to) {
             self.add(date, bytes * part.as_seconds_f64() / (to - from).as_seconds_f64());
         }
     }
@@ -79,4 +77,12 @@ impl Days {
         let is_steady = points.is_sorted_by(|before, after| after.bytes >= before.bytes * 0.99);
         (is_steady && days(first, last) >= 3).then_some(slope(first, last))
     }
+}
+
+/// Returns each day of a period, with the part of the period that lies in it.
+pub(super) fn split(from: DateTime<Utc>, to: DateTime<Utc>) -> impl Iterator<Item = (NaiveDate, TimeDelta)> {
+    from.date_naive().iter_days().take_while(move |date| *date <= to.date_naive()).map(move |date| {
+        let midnight = date.and_time(NaiveTime::MIN).and_utc();
+        (date, (to - midnight).min(TimeDelta::days(1)) - (from - midnight).max(TimeDelta::zero()))
+    })
 }

@@ -16,6 +16,8 @@ pub struct ClusterFigures {
     pub bytes_per_day: Option<f64>,
     /// The bytes written on each of the last 90 days, oldest first. Today and the first monitored day are incomplete.
     pub days: Vec<DailyPoint>,
+    /// The monitored time and the outages on each of the last 30 days, oldest first. Days without data are missing.
+    pub uptime: Vec<DailyUptime>,
     /// The volumes, by node and name.
     pub volumes: Vec<VolumeFigures>,
     /// The earliest expiry of a node's certificate.
@@ -68,6 +70,25 @@ pub struct DailyPoint {
     pub date: NaiveDate,
     /// The written or used bytes.
     pub bytes: f64,
+}
+
+/// The monitored time of a cluster on one day. It includes the outages and the unreachable time.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct DailyUptime {
+    /// The day in UTC.
+    pub date: NaiveDate,
+    /// The seconds in which a source polled the gossip.
+    pub monitored_seconds: f64,
+    /// The seconds in which the cluster accepted no writes, or had several leaders. An election is no outage.
+    pub outage_seconds: f64,
+    /// The seconds in which too few nodes could be read to know whether the cluster accepted writes.
+    pub unreachable_seconds: f64,
+}
+
+impl DailyUptime {
+    /// The number of days that are kept.
+    pub const DAYS: u8 = 30;
 }
 
 #[allow(clippy::ref_option, reason = "serde passes a reference to the field")]

@@ -6,9 +6,10 @@ use tidegate_delivery::Record;
 use tidegate_event::Resource;
 use tidegate_store::{Change, Space};
 
-use super::DailyPoint;
 use super::daily::History;
 use super::days::Days;
+use super::uptime::Uptime;
+use super::{DailyPoint, DailyUptime};
 
 pub(super) const PREFIX: &str = "daily/";
 pub(super) const MIB: f64 = 1_048_576.0;
@@ -17,6 +18,9 @@ pub(super) const MIB: f64 = 1_048_576.0;
 struct Saved {
     /// Each run of consecutive days: the first date, and the values in the unit of the resource.
     days: Vec<(NaiveDate, Vec<i64>)>,
+    /// Each date with its monitored, outage and unreachable seconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    uptime: Vec<(NaiveDate, [i32; 3])>,
     #[serde(skip_serializing_if = "Option::is_none")]
     position: Option<(DateTime<Utc>, u64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,8 +44,12 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
     let Some(history) = history else { return Some(Change::delete(Saved::SPACE, key)) };
     let value = |point: &DailyPoint| (point.bytes / unit(resource)).round() as i64;
     let runs = history.days.all().chunk_by(|before, after| before.date.succ_opt() == Some(after.date));
+    let seconds = |day: &DailyUptime| {
+        [day.monitored_seconds, day.outage_seconds, day.unreachable_seconds].map(|seconds| seconds.round() as i32)
+    };
     let saved = Saved {
         days: runs.filter_map(|run| Some((run.first()?.date, run.iter().map(value).collect::<Vec<_>>()))).collect(),
+        uptime: history.uptime.0.iter().map(|day| (day.date, seconds(day))).collect(),
         position: history.position,
         watched_since: history.watched_since,
         last_scavenge_at: history.last_scavenge_at,
@@ -53,12 +61,17 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
 pub(super) fn read(key: &str, bytes: &[u8]) -> Option<(Resource, History)> {
     let (cluster, node, part) = serde_json::from_str(key.strip_prefix(PREFIX)?).ok()?;
     let resource = Resource { cluster, node, part };
-    let Saved { days: runs, position, watched_since, last_scavenge_at } = Saved::read(key, bytes).ok()?;
+    let Saved { days: runs, uptime, position, watched_since, last_scavenge_at } = Saved::read(key, bytes).ok()?;
     let mut days = Days::default();
     for (date, value) in runs.into_iter().flat_map(|(first, values)| first.iter_days().zip(values)) {
         days.add(date, value as f64 * unit(&resource));
     }
-    Some((resource, History { days, position, watched_since, last_scavenge_at }))
+    let day = |(date, seconds): (NaiveDate, [i32; 3])| {
+        let [monitored_seconds, outage_seconds, unreachable_seconds] = seconds.map(f64::from);
+        DailyUptime { date, monitored_seconds, outage_seconds, unreachable_seconds }
+    };
+    let uptime = Uptime(uptime.into_iter().map(day).collect());
+    Some((resource, History { days, uptime, position, watched_since, last_scavenge_at }))
 }
 
 /// Returns the bytes in one unit of a saved value. MiB halve the size of the many records of volumes.

@@ -34,14 +34,17 @@ impl Closed {
         closed
     }
 
-    /// Adds an episode, with only the parts that a row of the list shows. The others can be large.
+    /// Adds an episode, with only the parts that lists and charts show. The others can be large.
     pub(super) fn add(&mut self, event: IssueEvent) {
-        let cause = if event.key.origin() == Origin::Own { text::line(&event.cause, MAX_TEXT) } else { String::new() };
+        let is_own = event.key.origin() == Origin::Own;
+        let cause = if is_own { text::line(&event.cause, MAX_TEXT) } else { String::new() };
+        // The first reading names the chart of an issue.
+        let evidence = event.evidence.first().filter(|_| is_own).cloned().into_iter().collect();
         self.0.push_back(Arc::new(IssueEvent {
             key: event.key.with_annotations(Labels::new()),
             summary: text::line(&event.summary, MAX_TEXT),
             cause,
-            evidence: Vec::new(),
+            evidence,
             ..event
         }));
     }

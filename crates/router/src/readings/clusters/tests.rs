@@ -2,6 +2,7 @@ use tidegate_event::{Member, MemberRole, NodeView, Signal, View};
 
 use super::*;
 use crate::readings::record::MIB;
+use crate::readings::uptime::Measured;
 use crate::readings::{Readings, record};
 
 const DAY: u32 = 86_400;
@@ -129,15 +130,16 @@ fn growth_of_a_volume_is_the_same_on_each_day_of_a_weekly_scavenge() {
 }
 
 #[test]
-fn history_is_saved_once_a_day_and_deleted_after_90_days() {
+fn history_is_saved_rarely_and_deleted_after_90_days() {
     let readings = Readings::default();
-    let mut saves = 0;
-    for second in (0..2 * DAY).step_by(600) {
+    let mut saves = Vec::new();
+    for second in (0..2 * DAY).step_by(60) {
         add_round(&readings, "a", second, second);
         add_volume(&readings, second / 600, second);
-        saves += readings.take_changes(usize::MAX).len();
+        saves.extend(readings.take_changes(usize::MAX));
     }
-    assert_eq!(saves, 4);
+    let of_volume = saves.iter().filter(|change| change.key.contains("/data")).count();
+    assert_eq!((of_volume, saves.len() - of_volume), (2, 2 * 24 * 6), "once a day, and every ten minutes");
     for (day, deletions) in [(90, 0), (91, 2)] {
         readings.expire_daily(at(day * DAY));
         assert_eq!(readings.take_changes(usize::MAX).iter().filter(|change| change.value.is_none()).count(), deletions);
@@ -145,12 +147,14 @@ fn history_is_saved_once_a_day_and_deleted_after_90_days() {
 }
 
 #[test]
-fn history_of_1000_clusters_with_nine_volumes_each_is_below_10_mb() {
+fn history_of_1000_clusters_with_nine_volumes_each_is_below_11_mb() {
     let mut daily = Daily::default();
     let cluster = Resource::new().with_cluster("production-orders-0999");
     for day in 0..120 {
         daily.add_position(&cluster, at(day * DAY), u64::from(day) * 987_654_321_012, 0);
         daily.add_scavenge(&cluster, at(day * DAY), true);
+        let monitored = Some(at(day * DAY)..at((day + 1) * DAY - 1));
+        daily.add_uptime(&cluster, &Measured { monitored, ..Measured::default() }, false);
         for number in 0..9 {
             let node = cluster.clone().with_node(format!("node-{}.orders.example.com:2113", number / 3));
             daily.add_used(&node.with_part(format!("/var/lib/kurrentdb/{number}")), at(day * DAY), 8e12);
@@ -160,7 +164,7 @@ fn history_of_1000_clusters_with_nine_volumes_each_is_below_10_mb() {
     let changes = daily.take_changes(usize::MAX);
     assert_eq!(changes.len(), 10);
     let bytes: usize = changes.into_iter().map(|change| change.key.len() + change.value.expect("a value").len()).sum();
-    assert!((7_000_000..10_000_000).contains(&(bytes * 1_000)), "{bytes} bytes per cluster");
+    assert!((7_000_000..11_000_000).contains(&(bytes * 1_000)), "{bytes} bytes per cluster");
 }
 
 #[test]
@@ -201,4 +205,19 @@ fn new_router_drops_the_advice_and_the_gossip_that_no_source_renews() {
     readings.inherit(at(10));
     assert_eq!((figures(&readings, 10).advice.len(), readings.nodes(at(10)).len()), (0, 2));
     assert_eq!(readings.nodes(at(DAY)), []);
+}
+
+#[test]
+fn uptime_survives_a_stop_and_most_of_it_a_crash() {
+    let monitored = |readings: &Readings| figures(readings, 700).uptime.first().map(|day| day.monitored_seconds);
+    let readings = Readings::default();
+    for second in (0..=690).step_by(30) {
+        add_round(&readings, "a", 0, second);
+        if second == 600 {
+            assert_eq!(monitored(&restart(&readings)), Some(600.0));
+        }
+    }
+    assert!(readings.take_changes(usize::MAX).is_empty(), "a round needs no save");
+    readings.save_uptime();
+    assert_eq!(monitored(&restart(&readings)), Some(690.0));
 }

@@ -74,7 +74,9 @@ impl Recording {
         }
         let summary = text::line(&event.summary, SUMMARY);
         if !has_same_wording(&summary, updates.last().map_or(opening, |last| &last.summary)) {
-            updates.push(Update { at: event.at, summary, remedy: text::line(&event.remedy, SUMMARY) });
+            // A part of a command can be a different command.
+            let remedy = text::cut_with_code(&event.remedy, SUMMARY, |_| None, |_| None);
+            updates.push(Update { at: event.at, summary, remedy: text::line(&remedy, SUMMARY) });
         }
     }
 

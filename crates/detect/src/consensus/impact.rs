@@ -1,0 +1,42 @@
+//! The effect of a cluster's state on its clients.
+
+use tidegate_event::{ClusterState, ClusterViews};
+
+use super::availability::Availability;
+use super::commits::Commits;
+use super::positions::{LONGEST_STALL, commits};
+use crate::cluster::responses::Responses;
+
+/// The effect on clients that one gossip round shows, by the rules of `cluster-unavailable`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Impact {
+    /// One leader has a majority, and no write waits.
+    None,
+    /// A write waits, but not yet for longer than on a healthy disk.
+    WriteWaits,
+    /// The cluster has no leader, or commits nothing.
+    NoWrites,
+    /// Several leaders each report a majority.
+    SeveralLeaders,
+    /// The readable nodes have no leader, but the others may have one.
+    NoReadableLeader,
+    /// No node can be read.
+    Unreachable,
+}
+
+impl Impact {
+    /// Assesses a round.
+    pub fn of(views: &ClusterViews, state: &ClusterState) -> Self {
+        match Availability::of(&Responses::of(views), state) {
+            Availability::Leader(leader) => match commits(state, &leader, LONGEST_STALL) {
+                Commits::None | Commits::Seen => Self::None,
+                Commits::Undecided => Self::WriteWaits,
+                Commits::Stopped(_) => Self::NoWrites,
+            },
+            Availability::NoLeader(round) if round.is_certain => Self::NoWrites,
+            Availability::NoLeader(_) => Self::NoReadableLeader,
+            Availability::Leaders(_) => Self::SeveralLeaders,
+            Availability::Unknown(_) => Self::Unreachable,
+        }
+    }
+}
