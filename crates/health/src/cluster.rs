@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_detect::internal::safeguard;
+use tidegate_detect::internal::{Impact, safeguard};
 use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
 
@@ -40,6 +40,9 @@ pub struct Cluster {
     pub machines: Vec<Node>,
     #[serde(skip)]
     pub state: Option<Arc<ClusterState>>,
+    /// `None` without current gossip.
+    #[serde(skip)]
+    pub impact: Option<Impact>,
 }
 
 impl Cluster {
@@ -186,6 +189,7 @@ impl<'a> Reader<'a> {
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
         let state = nodes::cluster_state(&statuses, now);
         let size = state.as_ref().map(|state| state.size.clone());
+        let impact = state.as_ref().and_then(|_| handle.readings().impact(name.as_ref()));
         let closing_issues = parts.issues.iter().filter(|issue| issue.is_recovered()).count();
         Cluster {
             name,
@@ -197,6 +201,7 @@ impl<'a> Reader<'a> {
             nodes,
             machines,
             state,
+            impact,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_detect::internal::SetupWarning;
+use tidegate_detect::internal::{Impact, SetupWarning};
 use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, Name, Presence, Resource, Severity};
 use tidegate_router::{CoverageLine, PendingIssue};
@@ -160,14 +160,7 @@ impl Verdict {
         let (state, text) = if !has_node(Health::Up) {
             unknown("no node can be read")
         } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
-            let noun = if problems.len() == 1 { "problem" } else { "problems" };
-            let muted = match problems.iter().filter(|problem| problem.muted).count() {
-                0 => String::new(),
-                count if problems.len() > MAX_ISSUES => format!(" At least {count} of them are muted."),
-                1 => " 1 is muted.".to_owned(),
-                count => format!(" {count} are muted."),
-            };
-            (HealthState::Problem, format!("Cluster {name} has {} {noun}.{muted}", problems.len()))
+            (HealthState::Problem, format!("Cluster {name} has {}", count(&problems)))
         } else if let Some(reason) = cluster.state.as_deref().and_then(unknown_membership) {
             unknown(&reason)
         } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {
@@ -187,8 +180,36 @@ impl Verdict {
         } else {
             (HealthState::Healthy, format!("Cluster {name} is healthy."))
         };
-        Self { state, text, problems: problems.len(), awaits_data }
+        Self { state, text, problems: problems.len(), awaits_data }.with_impact(name, cluster.impact, &problems)
     }
+
+    /// Replaces the text by the effect on clients, if there is one. That matters more than the number of problems.
+    fn with_impact(self, name: &str, impact: Option<Impact>, problems: &[&Problem]) -> Self {
+        let unknown = if self.state == HealthState::Problem { self.state } else { HealthState::Unknown };
+        let (state, effect) = match impact {
+            None | Some(Impact::None | Impact::WriteWaits) => return self,
+            Some(Impact::NoWrites) => (HealthState::Problem, "accepts no writes"),
+            Some(Impact::SeveralLeaders) => (HealthState::Problem, "has more than one leader"),
+            Some(Impact::NoReadableLeader) => (unknown, "may accept no writes"),
+            Some(Impact::Unreachable) => (unknown, "cannot be reached, so its health is unknown"),
+        };
+        // Readers must see that nobody may have been paged.
+        let has_mute = problems.iter().any(|problem| problem.muted);
+        let muted = if has_mute { format!(" It has {}", count(problems)) } else { String::new() };
+        Self { state, text: format!("Cluster {name} {effect}.{muted}"), ..self }
+    }
+}
+
+/// Counts the problems and the muted ones: `2 problems. 1 is muted.`
+fn count(problems: &[&Problem]) -> String {
+    let noun = if problems.len() == 1 { "problem" } else { "problems" };
+    let muted = match problems.iter().filter(|problem| problem.muted).count() {
+        0 => String::new(),
+        count if problems.len() > MAX_ISSUES => format!(" At least {count} of them are muted."),
+        1 => " 1 is muted.".to_owned(),
+        count => format!(" {count} are muted."),
+    };
+    format!("{} {noun}.{muted}", problems.len())
 }
 
 /// Returns the reason why the state does not show that all voting nodes work.

@@ -13,6 +13,7 @@ use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate, wait_
 
 const HEALTHY: &str = "Cluster orders is healthy.\n";
 const UNKNOWN: &str = "The health of cluster orders is unknown";
+const UNREACHABLE: &str = "Cluster orders cannot be reached, so its health is unknown.";
 const VARIABLE: &str = "TIDEGATE_PASSWORD";
 const PASSWORD: &str = "s3cret-of-ops";
 const STEP: Duration = Duration::from_millis(200);
@@ -83,7 +84,7 @@ async fn one_address_is_enough_for_a_verdict() {
     assert_contains(&output(healthy, 0, HEALTHY), &addresses.each_ref().map(String::as_str));
     assert_contains(&output(full, 1, "Cluster orders has 1 problem.\n"), &["pending", "85"]);
     assert_contains(&output(dead, 1, "Cluster orders has "), &[&clusters[2].0.address(3)]);
-    output(closed, 1, UNKNOWN);
+    output(closed, 1, UNREACHABLE);
     let json: Value = output(json, 1, "{").parse().expect("JSON");
     assert_eq!(json["verdict"]["state"], "unknown");
     assert_eq!(folder.path().read_dir().expect("a folder").count(), 0, "no file is created");
@@ -103,7 +104,7 @@ async fn the_password_comes_from_a_file_a_variable_or_a_connection_string() {
         (report(&mut connection(PASSWORD)), 0, HEALTHY),
         (report(&mut connection(&format!("not-{PASSWORD}"))), 1, UNKNOWN),
         // Without the authority.
-        (start(&mut connection(PASSWORD)), 1, UNKNOWN),
+        (start(&mut connection(PASSWORD)), 1, UNREACHABLE),
     ] {
         output(process, code, verdict);
     }
