@@ -3,6 +3,10 @@ const root = document.body.dataset.root ?? "";
 const live = document.getElementById("live");
 /** The milliseconds from the last key to the search. */
 const TYPING_PAUSE = 150;
+/** The agent reports a change at least every 30 s. After these milliseconds without one, it may be frozen. */
+const SILENCE = 35_000;
+/** The milliseconds that the page waits for a response. */
+const TIME_LIMIT = 15_000;
 /** The key of the visitor's name in the storage of the browser. */
 const AUTHOR = "tidegate-author";
 const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
@@ -13,31 +17,81 @@ const ZONE = CLOCK.resolvedOptions().timeZone;
 let changes;
 /** @type {number | undefined} */
 let typing;
+/** @type {number | undefined} */
+let watchdog;
+let updatedAt = new Date();
 let isLoading = false;
 let isOutdated = false;
 
 /** Loads the current address again, and changes only what differs. */
 async function update() {
   // A preview and the result of a form stay until the next visit.
-  if (document.querySelector("main [data-still], main .notice[role]")) return;
+  const isStill = document.querySelector("main [data-still], main .notice[role]") !== null;
   isOutdated = isLoading;
   if (isLoading) return;
   isLoading = true;
   try {
-    const address = location.href;
-    const response = await fetch(address, { cache: "no-store" });
-    if (response.status === 401) location.reload(); // shows the login form
-    const page = new DOMParser().parseFromString(await response.text(), "text/html");
-    // The response to an invalid filter is the list with the error.
-    if (!response.ok && !page.getElementById("filter-error")) throw new Error(response.statusText);
-    if (address === location.href) replace(page);
+    await (isStill ? checkConnection() : load(location.href));
+    updatedAt = new Date();
     show(changes?.readyState === EventSource.CONNECTING ? "Reconnecting" : "Live");
+    setOffline(false);
   } catch {
     show("Not up to date");
+    setOffline(true);
   } finally {
     isLoading = false;
+    expectUpdate();
     if (isOutdated) update();
   }
+}
+
+/** @param {string} address */
+function request(address) {
+  return fetch(address, { cache: "no-store", signal: AbortSignal.timeout(TIME_LIMIT) });
+}
+
+async function checkConnection() {
+  const response = await request(`${root}/style.css`);
+  if (!response.ok) throw new Error(response.statusText);
+}
+
+/** @param {string} address */
+async function load(address) {
+  const response = await request(address);
+  if (response.status === 401) location.reload(); // shows the login form
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  // The agent's page about an invalid filter, or about a cluster that was removed, is up to date.
+  if (!response.ok && ![400, 404].includes(response.status)) throw new Error(response.statusText);
+  if (address === location.href) replace(page);
+}
+
+/** Updates the page if no change arrives. The connection to a frozen agent, or through a broken network, stays open. */
+function expectUpdate() {
+  clearTimeout(watchdog);
+  watchdog = window.setTimeout(() => document.hidden || update(), SILENCE);
+}
+
+/**
+ * Shows or hides the warning that the page has old data.
+ * @param {boolean} isOffline
+ */
+function setOffline(isOffline) {
+  const notice = document.getElementById("offline");
+  if (!notice || isOffline === document.body.classList.contains("offline")) return;
+  document.body.classList.toggle("offline", isOffline);
+  const time = withLocalTimes(`${updatedAt.toISOString().slice(0, 19).replace("T", " ")} UTC`);
+  notice.textContent = isOffline ? `No update from the agent since ${time}. The current state is unknown.` : "";
+  const prefix = "Not up to date · ";
+  document.title = isOffline ? prefix + document.title : document.title.replace(prefix, "");
+}
+
+/**
+ * Collapses the charts of healthy nodes on a phone.
+ * @param {Element} element
+ */
+function collapse(element) {
+  if (!matchMedia("(max-width: 40rem)").matches) return;
+  for (const charts of element.querySelectorAll("details[data-key=healthy]")) charts.removeAttribute("open");
 }
 
 /** @param {Document} page */
@@ -47,6 +101,7 @@ function replace(page) {
   if (!main || !next) throw new Error("not a page of tidegate");
   const focused = document.activeElement;
   localize(next);
+  collapse(next);
   patch(main, next);
   document.title = page.title;
   // A row loses the focus when it moves.
@@ -158,13 +213,13 @@ function connect() {
     changes = undefined;
   } else if (!changes) {
     changes = new EventSource(`${root}/api/v1/changes`);
+    expectUpdate();
     changes.onopen = update;
     changes.onerror = () => {
-      show("Reconnecting");
+      update(); // shows that the agent is down, or the login form if the session has expired
       // Browsers retry by themselves after a lost connection, but not after an error response.
       if (changes?.readyState !== EventSource.CLOSED) return;
       changes = undefined;
-      update(); // shows the login form if the session has expired
       setTimeout(connect, 5000);
     };
     changes.addEventListener("change", update);
@@ -295,6 +350,7 @@ for (const input of document.querySelectorAll("input")) {
   if (input.name === "author" && input.closest(".confirm:not(.plan)") && matchMedia("(hover: hover)").matches) input.focus();
 }
 localize(document.body);
+collapse(document.body);
 document.body.classList.add("scripted");
 if (live) {
   document.addEventListener("visibilitychange", connect);

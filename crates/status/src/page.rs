@@ -94,6 +94,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         include_str!("../assets/style.css"),
         include_str!("../assets/issues.css"),
         include_str!("../assets/cluster.css"),
+        include_str!("../assets/uptime.css"),
         include_str!("../assets/charts.css"),
         include_str!("../assets/timeline.css")
     );

@@ -27,6 +27,7 @@ pub struct StatusPage {
     pub(crate) catalog: Option<Arc<Catalog>>,
     pub(crate) reload: Option<Reload>,
     pub(crate) manual: Option<PathBuf>,
+    pub(crate) banner: Option<&'static str>,
 }
 
 impl StatusPage {
@@ -44,6 +45,7 @@ impl StatusPage {
             catalog: None,
             reload: None,
             manual: None,
+            banner: None,
         }
     }
 
@@ -128,6 +130,13 @@ impl StatusPage {
     /// Sets the kinds of issues that can be muted, to report misspelt ones. Default: none, so all are accepted.
     pub fn with_issue_kinds(mut self, kinds: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.issue_kinds = kinds.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Sets a sentence for the top of each page, such as the note that the cluster is simulated.
+    #[doc(hidden)]
+    pub fn with_banner(mut self, text: &'static str) -> Self {
+        self.banner = Some(text);
         self
     }
 

@@ -19,7 +19,7 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 16] = [
+const PARTS: [&str; 17] = [
     "cluster",
     "logs",
     "long",
@@ -33,6 +33,7 @@ const PARTS: [&str; 16] = [
     "postgres",
     "outages",
     "page",
+    "home-page",
     "steady",
     "failover",
     "shards",
@@ -72,6 +73,7 @@ async fn run(part: &str) {
         "postgres" => alerts::postgres::compare().await,
         "outages" => alerts::outages().await,
         "page" => alerts::page::measure().await,
+        "home-page" => metrics::home_page::measure().await,
         "steady" => alerts::steady::compare().await,
         "failover" => failover::compare().await,
         "shards" => metrics::shards::measure().await,

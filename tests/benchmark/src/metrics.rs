@@ -4,6 +4,7 @@ mod cloudwatch;
 mod collector;
 pub(crate) mod floor;
 pub(crate) mod forward;
+pub(crate) mod home_page;
 mod nodes;
 mod otlp;
 pub(crate) mod shards;

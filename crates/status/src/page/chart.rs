@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::Name;
 use tidegate_router::Course;
 
 use super::markers::Marker;
@@ -63,6 +64,13 @@ impl Axis {
         markers: Vec<Marker>,
     ) -> Self {
         Self::new(courses, now - TimeDelta::hours(1)..now, markers)
+    }
+
+    /// Returns this axis for a chart of `node` or of the whole cluster, with the markers of its `own` issues.
+    pub(super) fn for_chart(&self, node: Option<&Name>, own: impl Iterator<Item = Marker>) -> Self {
+        let own = own.filter(|marker| (self.range.start..=self.range.end).contains(&marker.at));
+        let applies = |marker: &&Marker| marker.node.as_ref().zip(node).is_none_or(|(marked, node)| marked == node);
+        Self { range: self.range.clone(), markers: own.chain(self.markers.iter().filter(applies).cloned()).collect() }
     }
 
     pub(super) fn x(&self, at: impl std::borrow::Borrow<Time>) -> f64 {

@@ -1,12 +1,15 @@
 //! The list of clusters, and the page of each.
 
+use std::sync::Arc;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
-use tidegate_event::{Name, figure};
-use tidegate_router::{Coverage, DailyPoint, Mute};
+use tidegate_event::{IssueEvent, Name, Resource, figure};
+use tidegate_router::{Course, Coverage, DailyPoint, Mute};
 
 use super::chart::{Axis, Chart};
+use super::markers::IssueMarkers;
 use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, markers, mutes};
 use crate::api::clusters::facts::{self, Fact};
 use crate::api::clusters::{self, Cluster, Consumer, Details, Health, Latest, Node, rank};
@@ -15,12 +18,16 @@ use crate::api::{issues, sources};
 use crate::monitor::Monitor;
 use crate::response::Id;
 use drawing::Drawing;
+use incidents::Incidents;
 pub(super) use overview::Overview;
 use trend::Trend;
+use uptime::Strip;
 
 mod drawing;
+mod incidents;
 mod overview;
 mod trend;
+mod uptime;
 
 /// The most nodes in a row of the list.
 const ROW_NODES: usize = 9;
@@ -42,7 +49,7 @@ struct ListPage {
     layout: Layout,
     /// The text of the search box.
     search: String,
-    clusters: Page<(Cluster, Vec<Fact>)>,
+    clusters: Page<(Cluster, Vec<Fact>, Option<Strip>)>,
     /// Those that do not work come first.
     sources: Page<sources::Source>,
     mutes: Vec<Mute>,
@@ -54,6 +61,8 @@ struct ClusterPage<'a> {
     layout: Layout,
     details: &'a Details,
     facts: Vec<Fact>,
+    strip: Option<Strip>,
+    incidents: Vec<Arc<IssueEvent>>,
     /// The tables of projections and subscriptions, with their titles.
     tables: [(&'static str, &'a [Consumer]); 2],
     cluster: &'a Cluster,
@@ -91,7 +100,7 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
     let clusters = clusters::search(&monitor, &search, paging.with_limit(ITEMS)).await?;
     let clusters = clusters.map(|cluster| {
         let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
-        (cluster, facts::list(&figures, monitor.now()))
+        (cluster, facts::list(&figures, monitor.now()), Strip::new(&figures.uptime, monitor.now()))
     });
     let mut sources = sources::list(&monitor, Paging::all()).await?;
     sources.items.sort_by_key(|source| (source.state != "unavailable", source.state == "working"));
@@ -123,13 +132,18 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let nodes = nodes.map(|node| (node, trend::of_node(readings, node)));
     let activity = trend::of_cluster(readings, &details);
     let since = now - chrono::TimeDelta::hours(1);
-    let mut markers = markers::of_issues(monitor, cluster.name.as_ref(), since).await?;
-    markers.extend(markers::of_changes(monitor, cluster.name.as_ref(), since..now).await);
+    let of_issues = IssueMarkers::read(monitor, cluster.name.as_ref(), since).await?;
+    let changes = markers::of_changes(monitor, cluster.name.as_ref(), since..now).await;
     let of_nodes = nodes.items.iter().flat_map(|(_, all)| all).map(|(_, course)| course);
-    let axis = Axis::last_hour(of_nodes.chain(activity.iter().map(|(_, course)| course)), now, markers);
-    let charts = activity.into_iter().map(|(title, course)| Chart::new(title, &course, &axis)).collect();
-    let nodes =
-        nodes.map(|(node, all)| (node, all.iter().map(|(latest, course)| Trend::new(latest, course, &axis)).collect()));
+    let axis = Axis::last_hour(of_nodes.chain(activity.iter().map(|(.., course)| course)), now, changes);
+    let axis_of = |resource: &Resource, course: &Course| {
+        axis.for_chart(resource.node.as_ref(), of_issues.of(resource, &course.metric))
+    };
+    let chart = |(title, resource, course)| Chart::new(title, &course, &axis_of(&resource, &course));
+    let charts = activity.into_iter().map(chart).collect();
+    let trend =
+        |(latest, course): (&Latest, _)| Trend::new(latest, &course, &axis_of(&latest.sample.resource, &course));
+    let nodes = nodes.map(|(node, all)| (node, all.into_iter().map(trend).collect()));
     let mutes = issues::active_mutes(monitor).await?;
     let layout = Layout::new(monitor, "Clusters");
     let tables = [("Projections", &*details.projections), ("Subscriptions", &*details.subscriptions)];
@@ -141,10 +155,13 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let coverages = snapshot.coverage.iter().filter(is_shown).collect();
     let facts = facts::list(&details.figures, monitor.now());
     let drawing = Drawing::new(cluster);
+    let incidents = Incidents::read(monitor).await?.of(cluster.name.as_deref().unwrap_or_default());
     Ok(html(&ClusterPage {
         layout,
         details: &details,
         facts,
+        strip: Strip::new(&details.figures.uptime, now),
+        incidents,
         tables,
         cluster,
         drawing,
@@ -158,6 +175,11 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
 /// Returns a digit that sorts failing nodes first, then those with issues.
 fn urgency(node: &Node) -> u8 {
     if matches!(node.health, Health::Up | Health::NotPolled) { 1 + rank(node.severity) } else { 0 }
+}
+
+/// Returns whether a node needs no attention. A phone then collapses its charts.
+fn is_healthy(node: &Node, trends: &[Trend]) -> bool {
+    matches!(Mark::of_node(node).class, "fine" | "leader") && trends.iter().all(|trend| !trend.is_above_limit)
 }
 
 fn name_of(node: &Node) -> &str {

@@ -10,6 +10,7 @@ use crate::monitor::Monitor;
 /// The common part of all pages.
 pub(super) struct Layout {
     pub(super) title: &'static str,
+    pub(super) banner: Option<&'static str>,
     /// Whether the browser can log out.
     pub(super) has_session: bool,
     /// The path under which a proxy serves the page, without a final slash.
@@ -41,6 +42,7 @@ impl Layout {
     pub(super) fn new(monitor: &Monitor, title: &'static str) -> Self {
         Self {
             title,
+            banner: monitor.banner,
             has_session: monitor.has_token(),
             root: visit::root(),
             home: visit::link("/"),

@@ -7,6 +7,7 @@ mod clusters;
 mod description;
 mod disconnected;
 mod evidence;
+mod glance;
 mod html;
 mod integrations;
 mod list;

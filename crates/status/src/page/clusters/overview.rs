@@ -1,11 +1,14 @@
 //! The clusters at the top of the home page.
 
+use std::cmp::Reverse;
+use std::sync::Arc;
+
 use askama::Template;
 use tidegate_detect::kinds::charts::WRITES;
-use tidegate_event::{EpisodeId, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, Resource};
 use tidegate_health::internal::Reader;
 
-use super::{Mark, ROW_NODES, name_of, row_nodes, verdict_class};
+use super::{Incidents, Mark, ROW_NODES, Strip, name_of, row_nodes, verdict_class};
 use crate::api::clusters::{Details, State};
 use crate::monitor::Monitor;
 use crate::page::Layout;
@@ -18,9 +21,16 @@ const CARDS: usize = 6;
 #[template(path = "cluster_cards.html")]
 pub(in crate::page) struct Overview {
     layout: Layout,
-    cards: Vec<(Details, Option<Chart>)>,
+    cards: Vec<Card>,
     total: usize,
     with_issues: usize,
+}
+
+struct Card {
+    details: Details,
+    writes: Option<Chart>,
+    strip: Option<Strip>,
+    incidents: Vec<Arc<IssueEvent>>,
 }
 
 impl Overview {
@@ -31,17 +41,22 @@ impl Overview {
             return Ok(None);
         }
         let reader = Reader::new(&monitor.handle, &snapshot, now);
-        let all = reader.by_urgency();
+        let incidents = Incidents::read(monitor).await?;
+        let mut all = reader.by_urgency();
+        // Among many clusters without open issues, those with a recent incident get the cards.
+        all.sort_by_cached_key(|(name, parts)| parts.severity().is_none().then(|| Reverse(incidents.last_at(name))));
         let (total, with_issues) = (all.len(), all.iter().filter(|(_, parts)| parts.severity().is_some()).count());
         let mut cards = Vec::new();
         for (name, parts) in all.into_iter().take(CARDS) {
             let writes = monitor.handle.readings().course(&Resource::new().with_cluster(name.clone()), WRITES);
-            let chart = writes
+            let writes = writes
                 .map(|writes| Chart::new("writes".to_owned(), &writes, &Axis::last_hour([&writes], now, Vec::new())));
             let pending = monitor.pending_issues(Some(name.clone())).await?;
-            cards.push((reader.details(Some(name), parts, pending), chart));
+            let incidents = incidents.of(&name);
+            let details = reader.details(Some(name), parts, pending);
+            cards.push(Card { writes, strip: Strip::new(&details.figures.uptime, now), incidents, details });
         }
-        cards.sort_by_key(|(details, _)| {
+        cards.sort_by_key(|Card { details, .. }| {
             (details.verdict.state != State::Problem, details.verdict.state == State::Healthy)
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))

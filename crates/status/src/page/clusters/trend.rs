@@ -32,8 +32,8 @@ pub(super) fn of_node<'a>(readings: &Readings, node: &'a Node) -> Vec<(&'a Lates
         .collect()
 }
 
-/// Returns the writes of a cluster and the lag or backlog of its consumers, with their titles.
-pub(super) fn of_cluster(readings: &Readings, details: &Details) -> Vec<(String, Course)> {
+/// Returns the writes of a cluster and the lag or backlog of its consumers, with their titles and resources.
+pub(super) fn of_cluster(readings: &Readings, details: &Details) -> Vec<(String, Resource, Course)> {
     let cluster = Resource { cluster: details.cluster.name.clone(), ..Resource::new() };
     let lags = details.consumers.iter().map(|one| {
         (one.issues.is_empty(), format!("consumer {}", one.name), CONSUMER_LAG, Some(one.max_lag_seconds as f64))
@@ -46,9 +46,11 @@ pub(super) fn of_cluster(readings: &Readings, details: &Details) -> Vec<(String,
     consumers.sort_by_key(|(is_healthy, ..)| *is_healthy);
     let consumers = consumers.into_iter().filter_map(|(_, part, metric, limit)| {
         let title = format!("{} of {part}", charts::title(metric));
-        Some((title, Course { limit, ..readings.course(&cluster.clone().with_part(part), metric)? }))
+        let resource = cluster.clone().with_part(part);
+        let course = Course { limit, ..readings.course(&resource, metric)? };
+        Some((title, resource, course))
     });
-    let writes = readings.course(&cluster, WRITES).map(|course| (charts::title(WRITES), course));
+    let writes = readings.course(&cluster, WRITES).map(|course| (charts::title(WRITES), cluster.clone(), course));
     writes.into_iter().chain(consumers.take(CONSUMERS)).collect()
 }
 

@@ -13,6 +13,8 @@ use super::held::Held;
 use super::query::{Query, View};
 use crate::monitor::Current;
 
+/// The fewest issues of a list whose rows are folded. A shorter one fits on a screen.
+const LONG_LIST: usize = 13;
 /// The fewest issues of one kind that share a row. The three nodes of a cluster keep their own.
 const FOLD_FROM: usize = 4;
 
@@ -124,7 +126,7 @@ impl<'a> Found<'a> {
     }
 }
 
-/// Returns the row of each issue: its group if that has several members, or else its kind if that is frequent.
+/// Returns the row of each issue in a long list: its group if that has several members, or else its kind if that is frequent.
 fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Fold> {
     let mut folds: Vec<_> = issues.iter().map(|issue| Fold { group: groups.find(issue), ..Fold::default() }).collect();
     fold_frequent(&mut folds, |fold| fold.group, 2);
@@ -132,6 +134,12 @@ fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Fold> {
         fold.kind = Some(hash_of([(issue.key.origin(), issue.key.kind())]));
     }
     fold_frequent(&mut folds, |fold| fold.kind, FOLD_FROM);
+    if issues.len() < LONG_LIST {
+        // The IDs stay, so that a link to a row still works after the list has become short.
+        for fold in &mut folds {
+            fold.row = None;
+        }
+    }
     folds
 }
 

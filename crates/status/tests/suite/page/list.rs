@@ -64,11 +64,15 @@ async fn groups_and_frequent_kinds_have_one_row_below_the_nodes() {
 }
 
 #[tokio::test]
-async fn ungrouped_alerts_fold_from_four_of_a_kind() {
+async fn only_a_long_list_folds_four_alerts_of_a_kind() {
     let site = Site::start().await;
     fire(&site, "DiskFull", 0..4).await;
     fire(&site, "Slow", 0..3).await;
-    for (path, expected) in [("/", 4), ("/?q=host-002", 2), ("/?severity=critical", 4), ("/?severity=info", 0)] {
+    fire(&site, "Late", 0..6).await;
+    let twelve = "/?q=instance!%3Dhost-005";
+    for (path, expected) in
+        [("/", 5), (twelve, 12), ("/?q=host-002", 3), ("/?severity=critical", 5), ("/?severity=info", 0)]
+    {
         assert_eq!(rows(&site.get(path).await.body), expected, "{path}");
     }
 }
@@ -183,6 +187,8 @@ async fn an_issue_that_rises_after_the_preview_is_not_acknowledged() {
 async fn the_link_to_a_row_works_after_the_row_has_shrunk() {
     let site = Site::start().await;
     site.open_issues(["node-1", "node-2", "node-3", "node-4"]).await;
+    // Only a long list has folded rows.
+    fire(&site, "Slow", 0..9).await;
     let link = attribute(&site.get("/").await.body, "class=\"summary\"", "/?").replace("open=", "row=");
     site.handle.retire(Resource::new().with_cluster("orders").with_node("node-1"), "Replaced.").await.expect("saved");
     site.wait_for_text(&link, "<h1>3 open issues found</h1>").await;

@@ -10,6 +10,9 @@ use tidegate_testkit::faults::{Fault, FaultySink};
 use super::list::fire;
 use super::site::{Site, accepting};
 
+/// A list of this length is folded, also without one of its issues.
+const LONG: usize = 14;
+
 /// Returns a sink that rejects the events that name `host-002`, and their plain texts.
 fn chat() -> impl Sink {
     FaultySink::new(accepting("chat"), |batch: &[Delivery]| match &*batch[0].event {
@@ -40,7 +43,7 @@ async fn wait_for_mark(site: &Site, path: &str, label: &str) {
 #[tokio::test]
 async fn one_rejected_member_fails_its_row() {
     let site = start(RouteSettings::new()).await;
-    for host in 0..5 {
+    for host in 0..LONG {
         fire(&site, "DiskFull", host..host + 1).await;
     }
     wait_for_mark(&site, "/?q=instance!%3Dhost-002", "delivered").await;
@@ -50,7 +53,7 @@ async fn one_rejected_member_fails_its_row() {
 #[tokio::test]
 async fn a_rejected_update_of_a_group_fails_only_its_new_member() {
     let site = start(grouped(Duration::from_millis(1))).await;
-    fire(&site, "DiskFull", 0..2).await;
+    fire(&site, "DiskFull", 3..3 + LONG).await;
     wait_for_mark(&site, "/", "delivered").await;
     fire(&site, "DiskFull", 2..3).await;
     wait_for_mark(&site, "/", "failed").await;
@@ -62,6 +65,7 @@ async fn a_member_that_was_muted_while_its_group_was_sent_is_not_delivered() {
     let site = start(grouped(Duration::from_hours(1))).await;
     site.submit("/mutes", "labels=instance%3Dhost-001&integration=chat&duration=1h").await;
     fire(&site, "DiskFull", 0..2).await;
+    fire(&site, "DiskFull", 3..3 + LONG).await;
     wait_for_mark(&site, "/", "partial").await;
     let mute = site.handle.snapshot().await.expect("the router runs").mutes.remove(0);
     site.handle.unmute(mute.id).await.expect("saved");
