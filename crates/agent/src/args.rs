@@ -158,6 +158,13 @@ pub(crate) enum Command {
     ///
     /// Exit codes: 0 tested, 1 the rule matches nothing, 2 invalid arguments or configuration.
     TestRule(TestRuleArgs),
+    /// Show the status page of a simulated cluster
+    ///
+    /// Runs the agent on a simulated KurrentDB cluster, and prints the address of its status page. The page has charts,
+    /// a past outage with its evidence and log lines, and an open alert that you can acknowledge.
+    ///
+    /// Needs no configuration, sends no messages and writes no files. Press Ctrl-C to stop.
+    Demo,
     /// Simulate a KurrentDB cluster with faults, to see alerts arrive
     ///
     /// Plays 15 minutes of a three-node cluster in less than a minute: a disk fills up, memory and load rise, a node
@@ -166,7 +173,8 @@ pub(crate) enum Command {
     /// Only the cluster is simulated; sources, detectors and integrations are the real ones.
     ///
     /// With --config, alerts go to the integrations of that file, regardless of their cluster_ids; the cluster is named
-    /// "simulated". Without it, they are printed on the terminal.
+    /// "simulated". Without it, they are printed on the terminal. If the file has [status], the status page is served on
+    /// a free port of 127.0.0.1.
     ///
     /// Exit codes: 0 all issues closed and were delivered, 1 one did not close or was not delivered, 2 invalid arguments or configuration.
     Simulate(SimulateArgs),
@@ -301,6 +309,7 @@ impl Command {
             Self::Preview(_) => "preview",
             Self::Metrics(_) => "metrics",
             Self::TestRule(_) => "test-rule",
+            Self::Demo => "demo",
             Self::Simulate(_) => "simulate",
             Self::Record(_) => "record",
             Self::Dead(_) => "dead",

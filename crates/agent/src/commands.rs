@@ -7,6 +7,7 @@ mod check;
 mod close;
 mod completions;
 mod dead;
+mod demo;
 mod explain;
 mod guide;
 mod health;
@@ -79,9 +80,8 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
     };
     let context = Context::new(registry, screen.clone());
     let name = command.name();
-    let is_agent = matches!(command, Command::Run(_) | Command::Simulate(_));
-    let run_args = if let Command::Run(args) = &command { Some(&**args) } else { None };
-    let result = match logging::start(&errors, run_args) {
+    let is_agent = matches!(command, Command::Run(_) | Command::Demo | Command::Simulate(_));
+    let result = match logging::start(&errors, &command) {
         Err(message) => Err(Failure::Variable(message)),
         Ok(()) => dispatch(command, &context).await,
     };
@@ -123,7 +123,8 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Preview(args) => preview::run(&args, context),
         Command::Metrics(args) => metrics::run(args, context).await,
         Command::TestRule(args) => test_rule::run(&args, context),
-        Command::Simulate(args) => simulate::run(args, context).await,
+        Command::Demo => Box::pin(demo::run(context)).await,
+        Command::Simulate(args) => Box::pin(simulate::run(args, context)).await,
         Command::Record(args) => record::run(args, context).await,
         Command::Dead(args) => dead::run(args, context).await,
         Command::Close(args) => close::run(args, context).await,

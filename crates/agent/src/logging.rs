@@ -14,7 +14,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::args::RunArgs;
+use crate::args::Command;
 
 /// The environment variable with the log level. Default: `warn`, and one line for each issue and alert.
 const VARIABLE: &str = "TIDEGATE_LOG";
@@ -44,11 +44,12 @@ const ISSUES: &str = "tidegate_router::issue_log";
 
 /// Prints log messages on `screen`. They have no colours, which could be confused with those of quoted text.
 ///
-/// `run` has the arguments of `tidegate run`. Only this command logs issues and supports JSON.
+/// Only `tidegate run` logs issues and supports JSON.
 ///
 /// # Errors
 /// If an environment variable is invalid.
-pub(crate) fn start(screen: &Screen, run: Option<&RunArgs>) -> Result<(), String> {
+pub(crate) fn start(screen: &Screen, command: &Command) -> Result<(), String> {
+    let run = if let Command::Run(args) = command { Some(args) } else { None };
     let format = run.map_or(Ok(LogFormat::Text), |args| args.log_format.map_or_else(format_of_variable, Ok))?;
     FORMAT.get_or_init(|| format);
     let with_issues = run.is_some_and(|args| args.file().is_some());
@@ -59,7 +60,13 @@ pub(crate) fn start(screen: &Screen, run: Option<&RunArgs>) -> Result<(), String
              single modules, such as warn,tidegate_router=debug"
         )
     })?;
-    let targets = if with_issues && text.is_empty() { targets.with_target(ISSUES, Level::INFO) } else { targets };
+    let targets = match command {
+        _ if !text.is_empty() => targets,
+        // The warnings about the simulated faults would look like faults of the demo.
+        Command::Demo => targets.with_default(Level::ERROR),
+        _ if with_issues => targets.with_target(ISSUES, Level::INFO),
+        _ => targets,
+    };
     let subscriber = tracing_subscriber::registry().with(targets);
     let screen = screen.clone();
     // This fails only if the program has installed its own subscriber, which then receives the messages.

@@ -14,6 +14,7 @@ pub(crate) mod requests;
 pub(crate) mod scheduled_tests;
 pub(crate) mod session;
 pub(crate) mod shard;
+pub(crate) mod simulation;
 pub(crate) mod state;
 pub(crate) mod stop;
 mod stores;

@@ -179,6 +179,15 @@ impl Cluster {
         families().iter().filter(|family| !is_kept(family.name)).for_each(|family| self.disable_metric(family.name));
     }
 
+    /// Keeps only the metrics that tidegate's detectors and status page read, which makes long simulations faster.
+    #[doc(hidden)]
+    pub fn keep_monitored_metrics(&self) {
+        let prefixes = "statuses checkpoints queue_ projection_ persistent_sub_ gc_pause proc_up_time proc_mem sys_ \
+            io_events elections_count current_incoming_grpc_calls incoming_grpc_calls kestrel_connections \
+            indexes_secondary_gap indexes_secondary_lag";
+        self.keep_metrics(&prefixes.split(' ').collect::<Vec<_>>());
+    }
+
     /// Restores the permission that [`forbid`](Self::forbid) has removed.
     pub fn permit(&self, path: &str) {
         self.world().settings.forbidden.retain(|forbidden| forbidden != path);

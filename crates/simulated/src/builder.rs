@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_event::Name;
 
+use crate::scenario::DEMO;
 use crate::story::Story;
 use crate::{Cluster, Recording, Scenario, SimulatedError, SimulatedErrorKind};
 
@@ -78,6 +79,12 @@ impl ClusterBuilder {
     pub fn with_scenario(mut self, scenario: Scenario) -> Self {
         self.story = Story::Scenario(scenario);
         self
+    }
+
+    /// Plays the endless scenario of `tidegate demo`, at the speed of the clock.
+    #[doc(hidden)]
+    pub fn with_demo(self) -> Self {
+        self.with_cluster("orders").with_scenario(DEMO).with_speed(1.0)
     }
 
     /// Replays a recording instead of a scenario. Issues name the recorded nodes.

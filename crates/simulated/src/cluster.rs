@@ -14,13 +14,14 @@ use tidegate_detect::Detector;
 use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{ControlPlaneEvent, Cursor, Name, Notification, Resource, Signal, time};
 use tidegate_mock_kurrentdb as kurrentdb;
+use tidegate_router::Readings;
 use tidegate_source::{Intake, MetricDemand, Source, SourceError, SourceErrorKind};
 use tidegate_source_kurrentdb::{KurrentDb, KurrentDbError};
 use tokio::task::JoinSet;
 
 use crate::builder::Setup;
 use crate::names::Names;
-use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report, log_signal};
+use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report, earlier_days, log_signal};
 use crate::story::{Play, Story};
 use crate::time::Scale;
 use crate::{Accelerated, ClusterBuilder, Progress, Scene};
@@ -133,6 +134,12 @@ impl Cluster {
         &self.inner.addresses
     }
 
+    /// Returns the daily history of the demo until now, for `RouterBuilder::with_readings`.
+    #[doc(hidden)]
+    pub fn earlier_days(&self) -> Readings {
+        earlier_days(&self.inner.cluster, self.inner.clock.system_time())
+    }
+
     /// Returns the cluster and its nodes, for `RouterBuilder::with_source_watching`.
     pub fn resources(&self) -> Vec<Resource> {
         let cluster = &self.inner.cluster;
@@ -193,10 +200,11 @@ impl Inner {
     async fn run(self: Arc<Self>, mut nodes: Box<dyn Play>, intakes: mpsc::UnboundedSender<Intake>) {
         let mut last = self.clock.steady_time();
         let interval = self.scale.to_real(SIMULATED_STEP).max(STEP);
+        let longest_step = if self.story.is_endless() { Duration::MAX } else { interval * MAX_STEP };
         while nodes.elapsed() < self.story.duration() {
             tokio::time::sleep(interval).await;
             let now = self.clock.steady_time();
-            let step = (now - last).to_std().unwrap_or_default().min(interval * MAX_STEP);
+            let step = (now - last).to_std().unwrap_or_default().min(longest_step);
             last = now;
             nodes.advance(self.scale.to_simulated(step));
             self.position().elapsed = nodes.elapsed();

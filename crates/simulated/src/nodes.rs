@@ -36,8 +36,6 @@ pub(crate) struct Nodes {
     next: u32,
     reports: Vec<Report>,
     repeated: Option<Report>,
-    /// The number of log lines of each node that were returned.
-    logged: [usize; 3],
 }
 
 impl Nodes {
@@ -52,16 +50,8 @@ impl Nodes {
         for (node, plot) in (1..).zip(scenario.plots) {
             cluster.set_load(node, plot.tasks.at(0));
         }
-        let mut nodes = Self {
-            scenario,
-            cluster,
-            random,
-            elapsed: Duration::ZERO,
-            next: 0,
-            reports: Vec::new(),
-            repeated: None,
-            logged: [0; 3],
-        };
+        let mut nodes =
+            Self { scenario, cluster, random, elapsed: Duration::ZERO, next: 0, reports: Vec::new(), repeated: None };
         nodes.advance(Duration::ZERO);
         nodes
     }
@@ -78,6 +68,7 @@ impl Nodes {
                 Change::Cluster(change) => change(&self.cluster),
                 Change::Report(report) => self.reports.push(*report),
                 Change::Repeat(report) => self.repeated = Some(*report),
+                Change::EachSecond(_) => {}
             }
         }
         if second.is_multiple_of(CHANGE_INTERVAL) {
@@ -89,6 +80,12 @@ impl Nodes {
                 self.cluster.set_tasks(node, tasks);
                 self.cluster.set_memory(node, in_blocks(MEMORY as f64 * memory), MEMORY);
                 self.cluster.set_disk(node, in_blocks(DISK as f64 * disk), DISK, 0.0);
+            }
+        }
+        // Last, because they replace the figures of the plots.
+        for (at, change) in self.scenario.changes {
+            if let (Change::EachSecond(change), Some(seconds)) = (change, second.checked_sub(*at)) {
+                change(&self.cluster, seconds);
             }
         }
     }
@@ -123,13 +120,7 @@ impl Play for Nodes {
     }
 
     fn take_log(&mut self) -> Vec<(usize, String)> {
-        let mut lines = Vec::new();
-        for (node, logged) in (1..).zip(&mut self.logged) {
-            let log = self.cluster.log(node);
-            lines.extend(log.iter().skip(*logged).map(|line| (node, line.clone())));
-            *logged = log.len();
-        }
-        lines
+        (1..=3).flat_map(|node| self.cluster.take_log(node).into_iter().map(move |line| (node, line))).collect()
     }
 }
 

@@ -10,6 +10,7 @@ use tidegate_mock_kurrentdb::Cluster;
 use crate::Scene;
 
 mod consumers;
+mod demo;
 mod injection;
 mod issues;
 mod machines;
@@ -17,6 +18,7 @@ mod overview;
 mod plugins;
 mod signals;
 
+pub(crate) use demo::{DEMO, earlier_days};
 pub(crate) use signals::log_signal;
 
 /// The interval at which the figures of the machines change.
@@ -47,6 +49,8 @@ pub(crate) enum Change {
     Report(Report),
     /// A measurement that is repeated until the next one of this kind.
     Repeat(Report),
+    /// A change in each second from then on. It receives the seconds since its start.
+    EachSecond(fn(&Cluster, u32)),
 }
 
 /// A signal that does not come from the KurrentDB source.
@@ -156,7 +160,7 @@ mod tests {
 
     #[test]
     fn scenes_and_changes_are_in_order() {
-        for scenario in Scenario::all() {
+        for scenario in Scenario::all().chain([DEMO]) {
             let scenes = scenario.scenes(&["a", "b", "c"].map(Name::from));
             assert!(scenes.is_sorted_by_key(|scene| scene.at) && scenes[0].at.is_zero(), "{scenario:?}");
             assert!(scenes.iter().all(|scene| scene.at < scenario.duration() && !scene.title.contains('{')));

@@ -66,9 +66,15 @@ impl Story {
     /// Returns the names of the nodes that listen on these addresses.
     pub(crate) fn names(&self, addresses: &[SocketAddr]) -> Vec<Name> {
         match self {
-            Self::Scenario(_) => addresses.iter().map(|address| address.to_string().into()).collect(),
+            Self::Scenario(scenario) => scenario
+                .node_names()
+                .unwrap_or_else(|| addresses.iter().map(|address| address.to_string().into()).collect()),
             Self::Recording(recording) => recording.nodes().to_vec(),
         }
+    }
+
+    pub(crate) fn is_endless(&self) -> bool {
+        matches!(self, Self::Scenario(scenario) if scenario.is_endless())
     }
 
     pub(crate) fn duration(&self) -> Duration {

@@ -1,12 +1,10 @@
 // Uses the status page in Chromium, during an incident with 300 alerts and a dead node. `main.rs` runs the cluster.
-// If SCREENSHOTS names a folder, a picture of each page is saved there.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 
-import axe from "axe-core";
-
 import { INTAKE_TOKEN, notify, post, storm } from "./alerts.mjs";
+import { SCREENS, inspect } from "./inspect.mjs";
 import { freeAddress, startAgent, startBrowser, startNginx, stopAll, variable, waitFor } from "./programs.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -18,7 +16,6 @@ const NODES = variable("NODES").split(",");
 const DEAD_NODE = new URL(NODES[NODES.length - 1]).host;
 const NODE_IS_DOWN = `${DEAD_NODE} is down`;
 const DEPLOYMENT = { id: "1", kind: "deployment", message: "Version 4.2 is live.", resource: { cluster: "orders" } };
-const SCREENS = { desktop: { width: 1440, height: 900 }, phone: { width: 360, height: 740 } };
 
 const ALERTS = `
   [[source]]
@@ -147,40 +144,6 @@ async function endOnlyMute(page, site, text) {
   assert.equal(await page.locator(".row", { hasText: text }).count(), 1);
   await page.getByRole("button", { name: "End mute" }).click();
   await page.locator("#mutes").waitFor({ state: "detached" });
-}
-
-/**
- * Returns the problems of the present page: findings of axe-core, horizontal scrolling and links that leave the sub-path.
- * @param {Page} page
- * @param {Site} site
- * @param {string} name
- */
-async function inspect(page, site, name) {
-  const links = await page.evaluate(() => [
-    ...Array.from(document.links, (link) => link.href),
-    ...Array.from(document.forms, (form) => form.action),
-  ]);
-  const { origin } = new URL(site.url);
-  const outside = links.filter((link) => link.startsWith(origin) && !link.startsWith(site.url));
-  const problems = outside.map((link) => `${name}: links to ${link}`);
-  await page.evaluate(axe.source);
-  for (const [screen, size] of Object.entries(SCREENS)) {
-    await page.setViewportSize(size);
-    const width = await page.evaluate(() => document.documentElement.scrollWidth);
-    if (width > size.width) problems.push(`${name}: ${width} pixels wide on a ${screen}`);
-    for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
-      await page.emulateMedia({ colorScheme });
-      const look = `${name}-${screen}-${colorScheme}`;
-      // Dark mode changes only colours.
-      const rules = colorScheme === "dark" ? { runOnly: ["color-contrast", "link-in-text-block"] } : {};
-      const { violations } = await page.evaluate((rules) => axe.run({ ...rules, resultTypes: ["violations"] }), rules);
-      problems.push(...violations.map(({ id, nodes }) => `${look}: ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`));
-      if (process.env.SCREENSHOTS && (site !== proxied || name === "login")) {
-        await page.screenshot({ path: `${process.env.SCREENSHOTS}/${look}.png`, fullPage: name !== "guide" });
-      }
-    }
-  }
-  return problems;
 }
 
 describe("an incident", { concurrency: true }, () => {
@@ -353,6 +316,9 @@ describe("a phone in Tokyo", () => {
 
   visit(site, "shows the totals of the closed alerts", async (page) => {
     await post(site.url, alerts.map((alert) => ({ ...alert, endsAt: new Date().toISOString() })));
+    // The totals are saved a moment later. A page that connects in between gets its next update after 30 s.
+    const hasTotals = async () => (await (await fetch(`${site.url}/?view=closed`)).text()).includes('"figure">80<');
+    await waitFor("the totals", hasTotals);
     await page.getByRole("link", { name: "Closed" }).click();
     await page.getByRole("row", { name: /^CheckoutErrors 80 / }).waitFor();
     assert.deepEqual(await inspect(page, site, "review"), []);

@@ -68,6 +68,16 @@ export function start(program, args, files = {}) {
   };
 }
 
+/**
+ * Starts `tidegate demo`. Returns the URL of its status page, and a function that sends it a signal.
+ */
+export async function startDemo() {
+  const output = start(variable("TIDEGATE"), ["demo"]);
+  const child = started[started.length - 1];
+  const [url] = await waitFor("the demo", () => output().match(/http:\/\/127\.0\.0\.1:\d+(?=\/)/));
+  return { url, signal: (/** @type {NodeJS.Signals} */ signal) => child.kill(signal) };
+}
+
 /** Stops all programs and deletes their folders. */
 export async function stopAll() {
   const running = started.filter((child) => child.kill());

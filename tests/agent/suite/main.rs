@@ -9,6 +9,7 @@ mod checks;
 #[path = "../common/mod.rs"]
 mod common;
 mod coverage;
+mod demo;
 mod first_steps;
 mod guide;
 mod health;

@@ -195,3 +195,20 @@ fn fails_without_issues_and_at_an_invalid_speed() {
         assert_contains(&stderr, &["0.1", "120"]);
     }
 }
+
+#[tokio::test]
+async fn status_page_has_its_own_port_and_the_token_of_the_file() {
+    let agent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let listen = agent.local_addr().expect("bound");
+    for (token, status) in [("", 200), ("token = 'the-token-of-the-real-agent-1234'", 401)] {
+        let site = Site::new(&format!("[status]\nlisten = '{listen}'\n{token}\n{CONSOLE}"));
+        let mut simulation = start(&site, "1");
+        let opening = simulation.read_log_until("Status page: ");
+        let address = opening.rsplit_once("http://").and_then(|(_, rest)| rest.split('/').next()).expect("an address");
+        let page = http::get(address, "/").await;
+        assert_eq!(page.status, status);
+        assert_contains(&page.body, &["This is a simulation."]);
+        simulation.signal(Signal::INT);
+        simulation.wait();
+    }
+}

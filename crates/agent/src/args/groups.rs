@@ -7,6 +7,7 @@ const GROUPS: [(&str, &[&str]); 3] = [
     (
         "Set up",
         &[
+            "demo",
             "init",
             "import",
             "check",

@@ -12,7 +12,7 @@ pub(crate) struct InitArgs {
     /// Monitor this KurrentDB node; can be repeated [default: only monitor this machine]
     #[arg(long = "node", value_name = "ADDRESS")]
     pub(crate) nodes: Vec<String>,
-    /// Also monitor this machine
+    /// With --node, also monitor this machine
     #[arg(long, requires = "nodes")]
     pub(crate) host: bool,
     /// Name of the cluster

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use tidegate::config::{Plan, Registry};
-use tidegate::detect::{Detector, NodeFatal, ScavengeFailed};
+use tidegate::detect::{NodeFatal, ScavengeFailed};
 use tidegate::event::{IssueEvent, Name, Resource};
 use tidegate::router::{Handle, Health, ISSUE_DIGEST, Integration, IntegrationStatus, RouterBuilder, Snapshot};
 use tidegate::simulated::{Cluster, Recording, Scenario};
@@ -21,6 +21,7 @@ use crate::report::counter::{self, Counter};
 use crate::report::{status_line, summary};
 use crate::run::configuration::Configuration;
 use crate::run::session::{End, Session};
+use crate::run::simulation::{self, Page, log_detector, page_address};
 use crate::run::stop::Stop;
 use fault::{Component, Fault};
 
@@ -104,10 +105,11 @@ async fn play_cluster(
     let kinds =
         if args.recording.is_some() { vec![NodeFatal::KIND, ScavengeFailed::KIND] } else { vec![scenario.name()] };
     let detectors = cluster.accelerate_all(kinds.into_iter().filter_map(|kind| log_detector(kind, &plan)));
+    let page = page(&plan);
     let router = plan.map_detectors(|detector| Box::new(cluster.accelerate(detector))).into_router();
     let router = router.with_detectors(detectors).with_source_watching(cluster.clone(), cluster.resources());
-    let session = session(router, counter)?;
-    screen.say(text + &components);
+    let session = session(router, page, counter).await?;
+    screen.say(text + &page_address(&session) + &components);
 
     let handle = session.router.handle();
     let progress = cluster.progress();
@@ -136,9 +138,10 @@ async fn play_fault(
     let screen = &context.screen;
     let (plan, components) = read_plan(args, &context.registry)?;
     let component = Component::new(fault);
-    let session = session(component.add_to(plan.into_router()), counter)?;
-    let version = PROGRAM.version();
-    screen.say(format!("{PROGRAM} {version} simulates a fault of its own, in real time.\n{components}"));
+    let page = page(&plan);
+    let session = session(component.add_to(plan.into_router()), page, counter).await?;
+    let opening = format!("{PROGRAM} {} simulates a fault of its own, in real time.\n", PROGRAM.version());
+    screen.say(opening + &page_address(&session) + &components);
 
     let handle = session.router.handle();
     let is_over = Cell::new(false);
@@ -189,30 +192,14 @@ fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String),
     Ok((plan, text))
 }
 
-/// Returns the detector of this kind if it is inactive only because the configuration has no source for log files.
-fn log_detector(kind: &str, plan: &Plan) -> Option<Box<dyn Detector>> {
-    match kind {
-        kind if plan.is_configured(kind) || plan.detectors().any(|active| active == kind) => None,
-        NodeFatal::KIND => Some(Box::new(NodeFatal::builder().build().ok()?)),
-        ScavengeFailed::KIND => Some(Box::new(ScavengeFailed::new())),
-        _ => None,
-    }
+/// Returns the status page, if the configuration has one.
+fn page(plan: &Plan) -> Option<Page> {
+    plan.status().map(|_| Page::new(plan, "This is a simulation. Its alerts go to your real integrations."))
 }
 
-fn session(router: RouterBuilder, counter: &Counter) -> Result<Session, Failure> {
+async fn session(router: RouterBuilder, page: Option<Page>, counter: &Counter) -> Result<Session, Failure> {
     // `finish_deliveries` has already waited.
-    let router = router.with_integration(counter.integration()).with_grace(SHORT_GRACE);
-    let router = router.build().map_err(|error| Failure::failed(&error))?;
-    Ok(Session {
-        router,
-        server: None,
-        listener: None,
-        tls: None,
-        heartbeat: None,
-        tools: None,
-        deleted: Vec::new(),
-        unusable: Vec::new(),
-    })
+    simulation::session(router.with_integration(counter.integration()).with_grace(SHORT_GRACE), page).await
 }
 
 fn opening(cluster: &Cluster, recording: Option<&Path>) -> String {

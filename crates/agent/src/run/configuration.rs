@@ -316,6 +316,7 @@ pub(crate) async fn build(
     let tls = if tls.is_some() { Ok(tls) } else { certificate::load(&plan) };
     let catalog = Arc::clone(plan.catalog());
     let page = status_page(&plan).with_catalog(Arc::clone(&catalog));
+    let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
@@ -371,14 +372,13 @@ pub(crate) async fn build(
     Ok(Session { router, server, listener, tls, heartbeat, tools, deleted: Vec::new(), unusable })
 }
 
-/// Returns the access to the status page, and its address.
-fn status_page(plan: &Plan) -> StatusPage {
+/// Returns the access to the status page, and its manual.
+pub(crate) fn status_page(plan: &Plan) -> StatusPage {
     let page = plan.status_token().cloned().into_iter().fold(StatusPage::new(), StatusPage::with_token);
     let page = plan.status_read_token().cloned().into_iter().fold(page, StatusPage::with_read_token);
     let page = plan.status_users().iter().fold(page, |page, (name, token)| page.with_user(name, token.clone()));
     let page = plan.status_user_header().into_iter().fold(page, StatusPage::with_user_header);
-    let page = installed_manual().into_iter().fold(page, StatusPage::with_manual);
-    plan.external_url().into_iter().fold(page, StatusPage::with_external_url)
+    installed_manual().into_iter().fold(page, StatusPage::with_manual)
 }
 
 /// Finds the manual next to the binary, as in the archive, or next to its directory, as in `/usr`.

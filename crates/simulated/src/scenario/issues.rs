@@ -15,7 +15,7 @@ const CERTIFICATE: &str = "kurrentdb.certificate.not_after";
 const LICENSE: &str = "kurrentdb.license.not_after";
 const MIB: u64 = 1 << 20;
 // Log lines get the current time when they are played.
-const FATAL: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Fatal","@mt":"Unexpected error in StorageWriterService. Terminating the process...","@x":"System.IO.IOException: Input/output error","SourceContext":"KurrentDB.Core.Services.Storage.StorageWriterService"}"#;
+pub(super) const FATAL: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Fatal","@mt":"Unexpected error in StorageWriterService. Terminating the process...","@x":"System.IO.IOException: Input/output error","SourceContext":"KurrentDB.Core.Services.Storage.StorageWriterService"}"#;
 const READ_FAILED: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Error","@mt":"Error during processing ReadStreamEventsForward request.","@x":"KurrentDB.Core.TransactionLog.Chunks.TFChunk.InvalidReadException: Invalid record in chunk #41-41 (chunk-000041.000000).","SourceContext":"KurrentDB.Core.Services.Storage.StorageReaderWorker"}"#;
 const SCAVENGE_FAILED: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Error","@mt":"SCAVENGING: Scavenge Failed. Total time taken: 00:00:07.","@x":"System.IO.IOException: No space left on device"}"#;
 const SCAVENGE_COMPLETED: &str =

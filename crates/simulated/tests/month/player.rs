@@ -23,10 +23,6 @@ const SECOND: Duration = Duration::from_secs(1);
 const STEPS_PER_SECOND: u32 = 4;
 /// The time that the agent observes before a stretch.
 const LEAD: u32 = 2 * MINUTE;
-/// The starts of the names of the metrics that detectors read.
-const METRICS: &str = "statuses checkpoints queue_ projection_ persistent_sub_ gc_pause proc_up_time proc_mem sys_ \
-    io_events elections_count current_incoming_grpc_calls incoming_grpc_calls kestrel_connections indexes_secondary_gap \
-    indexes_secondary_lag";
 
 /// The course of a month. Times are seconds since its start.
 #[derive(Default)]
@@ -54,7 +50,7 @@ impl Player {
         let cluster = cluster.with_clock(ManualClock::starting_at(START)).build();
         cluster.workload(day::add_groups);
         cluster.start_connector(day::CONNECTOR);
-        cluster.keep_metrics(&METRICS.split(' ').collect::<Vec<_>>());
+        cluster.keep_monitored_metrics();
         // No group reads `$all`.
         cluster.disable_metric("persistent_sub_last_known_event_commit_position");
         cluster.disable_metric("persistent_sub_checkpointed_event_commit_position");
