@@ -231,16 +231,56 @@ fn only_a_source_with_targets_activates_their_detectors() {
 
 /// With `TIDEGATE_GOLDEN` set, it writes the table.
 #[test]
-fn manual_has_the_needs_and_the_default_rule_of_each_detector() {
-    let optional = Kind::ALL.iter().filter(|kind| kind.is_only_with_source);
-    let plan = plan(&optional.map(|kind| format!("[detector.{}]\n", kind.name)).collect::<Vec<_>>().concat());
-    let row = |name: &str| {
-        let kind = Kind::named(name).expect("a row in the catalogue");
+fn manual_has_the_needs_of_each_detector() {
+    let row = |kind: &Kind| {
         let mut needs: Vec<String> = kind.needs.iter().map(ToString::to_string).collect();
         needs.extend(kind.fallback.map(|need| format!("or else {need}")));
-        [format!("[`{name}`](issues.md#{name})"), needs.join(", "), plan.detector_rule(name).to_owned()]
+        [format!("`{}`", kind.name), needs.join(", ")]
     };
-    check_generated("detectors", &table(["Detector", "Needs", "Default rule"], plan.detectors().map(row)));
+    let rows = Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()).map(row);
+    check_generated("detector needs", &table(["Detector", "Needs"], rows));
+}
+
+/// Returns the numbers in a text, each with its unit.
+fn figures(text: &str) -> Vec<(f64, &str)> {
+    // The rule of `archive-failing` has "10 quiet min".
+    let words: Vec<&str> = text.split([' ', ',', ';']).filter(|word| *word != "quiet").collect();
+    let unit = |index: usize| match words.get(index).map(|word| word.trim_end_matches('.')) {
+        Some("day" | "days") => "d",
+        Some(unit @ ("%" | "s" | "min" | "h" | "d" | "MiB")) => unit,
+        _ => "",
+    };
+    words.iter().enumerate().filter_map(|(index, word)| Some((word.parse().ok()?, unit(index + 1)))).collect()
+}
+
+#[test]
+fn manual_has_the_default_thresholds_and_severities_of_each_alert() {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/alerts.md")).expect("the page");
+    let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| [")).collect();
+    assert_eq!(rows.len(), Kind::ALL.len(), "docs/alerts.md needs one row for each kind");
+
+    let optional = Kind::ALL.iter().filter(|kind| kind.is_only_with_source);
+    let plan = plan(&optional.map(|kind| format!("[detector.{}]\n", kind.name)).collect::<Vec<_>>().concat());
+    for kind in Kind::ALL {
+        let start = format!("| [{0}](issues.md#{0}) | ", kind.name);
+        let row = rows.iter().find_map(|row| row.strip_prefix(&start)).unwrap_or_else(|| panic!("no row {start}"));
+        let [opens, severity, closes] = row.split(" | ").collect::<Vec<_>>()[..] else { panic!("not 4 cells: {row}") };
+
+        // A digest takes the severity of its members.
+        if kind.name != "issue-digest" {
+            let stated = Severity::ALL.into_iter().filter(|one| severity.contains(one.as_str()));
+            assert_eq!(kind.severities(None), stated.collect(), "the severities of {} in docs/alerts.md", kind.name);
+        }
+        for clause in plan.detector_rule(kind.name).split([',', ';']).map(str::trim) {
+            let cell = match clause.split(' ').next() {
+                Some("critical") => severity,
+                Some("closes") => closes,
+                _ => opens,
+            };
+            let is_stated = figures(clause).iter().all(|figure| figures(cell).contains(figure));
+            assert!(is_stated, "{} {clause}, but docs/alerts.md has: {cell}", kind.name);
+        }
+    }
 }
 
 #[test]
