@@ -35,6 +35,9 @@ async fn shows_a_past_outage_and_an_open_alert_and_leaves_nothing_behind() {
 
     let home = http::get(address, "/").await.body;
     assert_contains(&home, &["This is a demo", "orders-1:2113", "<h1>2 open issues</h1>", "without an outage"]);
+    let closed = http::get(address, "/?view=closed").await.body;
+    assert_contains(&closed, &["Fatal error on node orders-2:2113", "Fatal error on node orders-3:2113"]);
+    assert_eq!(home.matches(">Closed <time").count(), 1, "the outage stands for the faults of its nodes: {home}");
     let outage = http::get(address, issue_after(&home, "Recent incidents")).await.body;
     assert_contains(
         &outage,

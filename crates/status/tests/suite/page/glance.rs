@@ -66,7 +66,7 @@ async fn ended_outage_stays_on_the_home_page_of_many_clusters() {
     for text in ["<b>Leader</b>", "55.5", "outages 40 s", "orders accepts no writes: 1 voting member"] {
         assert!(card.contains(text), "{text}: {card}");
     }
-    assert_eq!(card.matches(">Closed <time").count(), 1, "the nodes are part of the outage: {card}");
+    assert_eq!(card.matches(">Closed <time").count(), 1, "{card}");
 }
 
 #[tokio::test]
