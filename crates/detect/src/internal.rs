@@ -1,7 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::set_within_limit;
+use tidegate_event::internal::{Kind, set_within_limit};
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
 pub use crate::by_cluster::ByCluster;
@@ -28,7 +28,7 @@ pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
 pub use crate::variation::{Variation, issue_resources};
-use crate::{Condition, ConsensusCheck, Finding};
+use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 
 /// The advice for nodes whose start would erase events.
 pub mod safeguard {
@@ -51,6 +51,11 @@ pub fn former_stability(issue: &IssueEvent) -> Stability {
 pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Finding {
     set_within_limit(&mut key, true);
     Finding::new(key, Condition::Unknown { why: format!("{cause} The issue closes if that lasts.") }, at)
+}
+
+/// Returns whether an issue is the outage of a cluster.
+pub fn is_outage(issue: &IssueEvent) -> bool {
+    Kind::of(&issue.key).is_some_and(|kind| kind.name == ClusterConsensus::UNAVAILABLE)
 }
 
 /// Checks one gossip round whose state is known.

@@ -4,10 +4,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::Course;
-use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Impact, Variation};
+use tidegate_detect::internal::{ByCluster, CONSUMER_LAG, FAILED_CALLS, Impact, Variation, is_outage};
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
 use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
-use tidegate_event::internal::Kind;
 use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -245,7 +244,7 @@ impl Readings {
 
     /// Records an event of an issue, so that the uptime counts the same outages as the alerts.
     pub(crate) fn observe_issue(&self, issue: &IssueEvent) {
-        if Kind::of(&issue.key).is_some_and(|kind| kind.name == ClusterConsensus::UNAVAILABLE) {
+        if is_outage(issue) {
             let has_issue = !issue.is_closed() && !issue.is_recovered();
             self.lock().clusters.set_outage(issue.key.resource().cluster.as_ref(), has_issue);
         }

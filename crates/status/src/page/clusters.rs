@@ -132,7 +132,9 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let nodes = nodes.map(|node| (node, trend::of_node(readings, node)));
     let activity = trend::of_cluster(readings, &details);
     let since = now - chrono::TimeDelta::hours(1);
-    let of_issues = IssueMarkers::read(monitor, cluster.name.as_ref(), since).await?;
+    let snapshot = monitor.snapshot().await?;
+    let closed = monitor.closed_issues().await?;
+    let of_issues = IssueMarkers::new(&snapshot.issues, &closed, cluster.name.as_ref(), since);
     let changes = markers::of_changes(monitor, cluster.name.as_ref(), since..now).await;
     let of_nodes = nodes.items.iter().flat_map(|(_, all)| all).map(|(_, course)| course);
     let axis = Axis::last_hour(of_nodes.chain(activity.iter().map(|(.., course)| course)), now, changes);
@@ -147,7 +149,6 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let mutes = issues::active_mutes(monitor).await?;
     let layout = Layout::new(monitor, "Clusters");
     let tables = [("Projections", &*details.projections), ("Subscriptions", &*details.subscriptions)];
-    let snapshot = monitor.snapshot().await?;
     let is_shown = |coverage: &&Coverage| {
         let is_listed = || nodes.items.iter().any(|(node, _)| node.name == coverage.resource.node);
         coverage.resource.cluster == cluster.name && (cluster.name.is_some() || is_listed())
@@ -155,7 +156,7 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let coverages = snapshot.coverage.iter().filter(is_shown).collect();
     let facts = facts::list(&details.figures, monitor.now());
     let drawing = Drawing::new(cluster);
-    let incidents = Incidents::read(monitor).await?.of(cluster.name.as_deref().unwrap_or_default());
+    let incidents = Incidents::new(closed).of(cluster.name.as_deref().unwrap_or_default());
     Ok(html(&ClusterPage {
         layout,
         details: &details,

@@ -3,16 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::ClusterConsensus;
+use tidegate_detect::internal::is_outage;
 use tidegate_detect::kinds::charts::{self, WRITES};
-use tidegate_event::internal::Kind;
 use tidegate_event::{IssueEvent, Name, Origin, Resource, text};
 use tidegate_router::TimelineKind;
 
 use crate::monitor::Monitor;
-use crate::response::Refusal;
 
 /// The number of marked issues, and of marked changes, in a chart. More would hide the line.
 const MARKED: usize = 12;
@@ -39,20 +38,18 @@ pub(super) fn of_issue(issue: &IssueEvent) -> impl Iterator<Item = Marker> + use
         .chain(issue.is_closed().then(|| marker(issue.at, "resolved", "Resolved")))
 }
 
-/// Returns whether an issue is the outage of a cluster.
-pub(super) fn is_outage(issue: &IssueEvent) -> bool {
-    Kind::of(&issue.key).is_some_and(|kind| kind.name == ClusterConsensus::UNAVAILABLE)
-}
-
 /// The markers of the built-in issues of a cluster, by the resource and the metric of their chart.
 pub(super) struct IssueMarkers(BTreeMap<(Resource, String), Vec<Vec<Marker>>>);
 
 impl IssueMarkers {
-    /// Reads the most severe issues of each chart.
-    pub(super) async fn read(monitor: &Monitor, cluster: Option<&Name>, since: DateTime<Utc>) -> Result<Self, Refusal> {
-        let (snapshot, closed) = (monitor.snapshot().await?, monitor.closed_issues().await?);
-        let all =
-            snapshot.issues.iter().filter(|issue| issue.opened_at >= since).chain(closed.iter().map(|issue| &**issue));
+    /// Selects the most severe issues of each chart.
+    pub(super) fn new(
+        open: &[IssueEvent],
+        closed: &[Arc<IssueEvent>],
+        cluster: Option<&Name>,
+        since: DateTime<Utc>,
+    ) -> Self {
+        let all = open.iter().filter(|issue| issue.opened_at >= since).chain(closed.iter().map(|issue| &**issue));
         let is_marked = |issue: &&IssueEvent| {
             issue.at >= since && issue.key.origin() == Origin::Own && issue.key.resource().cluster.as_ref() == cluster
         };
@@ -67,7 +64,7 @@ impl IssueMarkers {
                 marked.push(of_issue(issue).collect());
             }
         }
-        Ok(Self(by_chart))
+        Self(by_chart)
     }
 
     /// Returns the markers of one chart.

@@ -5,12 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::is_outage;
 use tidegate_detect::kinds::charts::{self, LIVE_NODES};
 use tidegate_event::{IssueEvent, Name, Origin, Severity};
-
-use crate::monitor::Monitor;
-use crate::page::markers::is_outage;
-use crate::response::Refusal;
 
 /// The number of incidents that a cluster shows.
 const SHOWN: usize = 3;
@@ -18,16 +15,16 @@ const SHOWN: usize = 3;
 pub(super) struct Incidents(BTreeMap<Name, Vec<Arc<IssueEvent>>>);
 
 impl Incidents {
-    pub(super) async fn read(monitor: &Monitor) -> Result<Self, Refusal> {
+    pub(super) fn new(closed: Vec<Arc<IssueEvent>>) -> Self {
         let mut all: BTreeMap<Name, Vec<_>> = BTreeMap::new();
-        for issue in monitor.closed_issues().await? {
+        for issue in closed {
             let is_incident =
                 issue.key.origin() == Origin::Own && (issue.severity >= Severity::Error || is_outage(&issue));
             if let Some(cluster) = issue.key.resource().cluster.clone().filter(|_| is_incident) {
                 all.entry(cluster).or_default().push(issue);
             }
         }
-        Ok(Self(all))
+        Self(all)
     }
 
     /// Returns when the last incident of a cluster closed.

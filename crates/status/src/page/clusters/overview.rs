@@ -41,7 +41,7 @@ impl Overview {
             return Ok(None);
         }
         let reader = Reader::new(&monitor.handle, &snapshot, now);
-        let incidents = Incidents::read(monitor).await?;
+        let incidents = Incidents::new(monitor.closed_issues().await?);
         let mut all = reader.by_urgency();
         // Among many clusters without open issues, those with a recent incident get the cards.
         all.sort_by_cached_key(|(name, parts)| parts.severity().is_none().then(|| Reverse(incidents.last_at(name))));
