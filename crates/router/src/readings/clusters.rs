@@ -14,7 +14,7 @@ use super::daily::Daily;
 use super::days::KEPT_DAYS;
 use super::meters::{LogMeter, NodeMeters, Timed, Volume};
 use super::uptime::UptimeMeter;
-use super::{ClusterFigures, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
+use super::{ClusterFigures, DailyUptime, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
 
 #[derive(Debug, Default)]
 pub(super) struct Clusters {
@@ -159,7 +159,7 @@ impl Clusters {
         if let Some(history) = self.daily.get(&resource) {
             figures.bytes_per_day = history.days.average(now.date_naive());
             figures.days = history.days.recent(KEPT_DAYS, now.date_naive()).to_vec();
-            figures.uptime = history.uptime.recent(now.date_naive());
+            figures.uptime = history.uptime.recent(DailyUptime::DAYS, now.date_naive()).to_vec();
             figures.last_scavenge_at = history.last_scavenge_at;
             figures.watched_since = history.watched_since;
         }

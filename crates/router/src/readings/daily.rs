@@ -6,6 +6,7 @@ use chrono::{DateTime, NaiveDate, Utc};
 use tidegate_event::Resource;
 use tidegate_store::Change;
 
+use super::DailyPoint;
 use super::days::{Days, KEPT_DAYS};
 use super::record;
 use super::uptime::{Measured, Uptime};
@@ -22,7 +23,7 @@ const OUTAGE_SAVE_SECONDS: i64 = 60;
 /// The writes and the uptime of a cluster, or the used space of a volume. A volume has only `days`.
 #[derive(Debug, Default)]
 pub(super) struct History {
-    pub(super) days: Days,
+    pub(super) days: Days<DailyPoint>,
     pub(super) uptime: Uptime,
     /// The position in the log up to which the days count. The writes since the last save follow from it after a restart.
     pub(super) position: Option<(DateTime<Utc>, u64)>,
@@ -133,7 +134,7 @@ impl Daily {
     pub(super) fn expire(&mut self, now: DateTime<Utc>) {
         self.remove(|_, history| {
             let noted = history.watched_since.max(history.last_scavenge_at).map(|at| at.date_naive());
-            let monitored = history.uptime.0.last().map(|day| day.date);
+            let monitored = history.uptime.all().last().map(|day| day.date);
             let last = history.days.all().last().map(|point| point.date).max(noted).max(monitored);
             last.is_none_or(|last| (now.date_naive() - last).num_days() >= i64::from(KEPT_DAYS))
         });

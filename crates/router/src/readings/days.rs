@@ -1,4 +1,4 @@
-//! One point a day, and the growth that the points show.
+//! A history with one entry per day, and the growth that a history of bytes shows.
 
 use chrono::{DateTime, NaiveDate, NaiveTime, TimeDelta, Utc};
 
@@ -7,36 +7,68 @@ use super::DailyPoint;
 pub(super) const KEPT_DAYS: u8 = 90;
 const WEEK: u8 = 7;
 
-/// At most 90 points, oldest first.
-#[derive(Debug, Default)]
-pub(super) struct Days(Vec<DailyPoint>);
+/// The figures of one day.
+pub(super) trait Day {
+    /// The number of days that a history keeps.
+    const KEPT: u8;
 
-impl Days {
-    pub(super) fn all(&self) -> &[DailyPoint] {
+    fn empty(date: NaiveDate) -> Self;
+
+    fn date(&self) -> NaiveDate;
+}
+
+/// The last [`Day::KEPT`] days with data, oldest first.
+#[derive(Debug, Default)]
+pub(super) struct Days<T>(Vec<T>);
+
+impl<T: Day> Days<T> {
+    pub(super) fn all(&self) -> &[T] {
         &self.0
     }
 
-    /// Returns the points of the `count` days that end with `today`.
-    pub(super) fn recent(&self, count: u8, today: NaiveDate) -> &[DailyPoint] {
-        let start = self.0.partition_point(|point| (today - point.date).num_days() >= i64::from(count));
-        let end = self.0.partition_point(|point| point.date <= today);
+    /// Returns the days with data among the `count` days that end with `today`.
+    pub(super) fn recent(&self, count: u8, today: NaiveDate) -> &[T] {
+        let start = self.0.partition_point(|day| (today - day.date()).num_days() >= i64::from(count));
+        let end = self.0.partition_point(|day| day.date() <= today);
         self.0.get(start..end).unwrap_or_default()
     }
 
-    /// Adds bytes to the point of a day, or creates it.
-    pub(super) fn add(&mut self, date: NaiveDate, bytes: f64) {
-        if let Some(point) = self.0.iter_mut().rfind(|point| point.date == date) {
-            point.bytes += bytes;
-            return;
+    /// Returns a day, after creating it if it is missing.
+    pub(super) fn entry(&mut self, date: NaiveDate) -> &mut T {
+        let index = self.0.binary_search_by_key(&date, T::date).unwrap_or_else(|_| self.insert(date));
+        &mut self.0[index]
+    }
+
+    /// Adds an empty day, and returns its index.
+    fn insert(&mut self, date: NaiveDate) -> usize {
+        if self.0.len() >= usize::from(T::KEPT) {
+            // A clock with a wrong date then costs one day, and not the whole history.
+            let farthest = self.0.iter().map(T::date).max_by_key(|other| (*other - date).abs());
+            self.0.retain(|day| Some(day.date()) != farthest);
         }
-        if self.0.len() >= usize::from(KEPT_DAYS) {
-            // A clock with a wrong date then costs one point, and not the whole history.
-            let farthest = self.0.iter().map(|point| point.date).max_by_key(|other| (*other - date).abs());
-            self.0.retain(|point| Some(point.date) != farthest);
-        }
-        let index = self.0.partition_point(|point| point.date < date);
+        let index = self.0.partition_point(|day| day.date() < date);
         self.0.reserve_exact(1);
-        self.0.insert(index, DailyPoint { date, bytes });
+        self.0.insert(index, T::empty(date));
+        index
+    }
+}
+
+impl Day for DailyPoint {
+    const KEPT: u8 = KEPT_DAYS;
+
+    fn empty(date: NaiveDate) -> Self {
+        Self { date, bytes: 0.0 }
+    }
+
+    fn date(&self) -> NaiveDate {
+        self.date
+    }
+}
+
+impl Days<DailyPoint> {
+    /// Adds bytes to the point of a day.
+    pub(super) fn add(&mut self, date: NaiveDate, bytes: f64) {
+        self.entry(date).bytes += bytes;
     }
 
     /// Divides bytes evenly over a period. Ignores a period that is empty, or longer than the history.

@@ -49,7 +49,7 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
     };
     let saved = Saved {
         days: runs.filter_map(|run| Some((run.first()?.date, run.iter().map(value).collect::<Vec<_>>()))).collect(),
-        uptime: history.uptime.0.iter().map(|day| (day.date, seconds(day))).collect(),
+        uptime: history.uptime.all().iter().map(|day| (day.date, seconds(day))).collect(),
         position: history.position,
         watched_since: history.watched_since,
         last_scavenge_at: history.last_scavenge_at,
@@ -61,16 +61,17 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
 pub(super) fn read(key: &str, bytes: &[u8]) -> Option<(Resource, History)> {
     let (cluster, node, part) = serde_json::from_str(key.strip_prefix(PREFIX)?).ok()?;
     let resource = Resource { cluster, node, part };
-    let Saved { days: runs, uptime, position, watched_since, last_scavenge_at } = Saved::read(key, bytes).ok()?;
-    let mut days = Days::default();
+    let Saved { days: runs, uptime: uptime_days, position, watched_since, last_scavenge_at } =
+        Saved::read(key, bytes).ok()?;
+    let mut days = Days::<DailyPoint>::default();
     for (date, value) in runs.into_iter().flat_map(|(first, values)| first.iter_days().zip(values)) {
         days.add(date, value as f64 * unit(&resource));
     }
-    let day = |(date, seconds): (NaiveDate, [i32; 3])| {
+    let mut uptime = Uptime::default();
+    for (date, seconds) in uptime_days {
         let [monitored_seconds, outage_seconds, unreachable_seconds] = seconds.map(f64::from);
-        DailyUptime { date, monitored_seconds, outage_seconds, unreachable_seconds }
-    };
-    let uptime = Uptime(uptime.into_iter().map(day).collect());
+        *uptime.entry(date) = DailyUptime { date, monitored_seconds, outage_seconds, unreachable_seconds };
+    }
     Some((resource, History { days, uptime, position, watched_since, last_scavenge_at }))
 }
 

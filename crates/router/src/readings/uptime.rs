@@ -9,7 +9,7 @@ use chrono::{DateTime, NaiveDate, TimeDelta, Utc};
 use tidegate_detect::internal::Impact;
 
 use super::DailyUptime;
-use super::days::split;
+use super::days::{Day, Days, split};
 
 /// A longer time between two rounds is time without data, unless the source polls that rarely.
 const GAP: TimeDelta = TimeDelta::seconds(100);
@@ -18,9 +18,7 @@ const ALWAYS_COUNTED: TimeDelta = TimeDelta::minutes(1);
 
 pub(super) type Period = Range<DateTime<Utc>>;
 
-/// The last [`DailyUptime::DAYS`] days with data, oldest first.
-#[derive(Debug, Default)]
-pub(super) struct Uptime(pub(super) Vec<DailyUptime>);
+pub(super) type Uptime = Days<DailyUptime>;
 
 /// Turns the gossip rounds of a cluster into periods. The result of a round applies until the next one.
 ///
@@ -91,6 +89,18 @@ impl UptimeMeter {
     }
 }
 
+impl Day for DailyUptime {
+    const KEPT: u8 = Self::DAYS;
+
+    fn empty(date: NaiveDate) -> Self {
+        Self { date, ..Self::default() }
+    }
+
+    fn date(&self) -> NaiveDate {
+        self.date
+    }
+}
+
 impl Uptime {
     pub(super) fn add(&mut self, measured: &Measured) {
         if let Some(period) = &measured.monitored {
@@ -109,30 +119,9 @@ impl Uptime {
         }
     }
 
-    /// Returns the days with data among those that end with `today`.
-    pub(super) fn recent(&self, today: NaiveDate) -> Vec<DailyUptime> {
-        let is_recent = |day: &&DailyUptime| (0..i64::from(DailyUptime::DAYS)).contains(&(today - day.date).num_days());
-        self.0.iter().filter(is_recent).copied().collect()
-    }
-
     fn add_to(&mut self, period: &Period, field: fn(&mut DailyUptime) -> &mut f64) {
         for (date, part) in split(period.start, period.end) {
-            if !self.0.iter().any(|day| day.date == date) {
-                self.insert(date);
-            }
-            if let Some(day) = self.0.iter_mut().rfind(|day| day.date == date) {
-                *field(day) += part.as_seconds_f64();
-            }
+            *field(self.entry(date)) += part.as_seconds_f64();
         }
-    }
-
-    fn insert(&mut self, date: NaiveDate) {
-        if self.0.len() >= usize::from(DailyUptime::DAYS) {
-            // A clock with a wrong date then costs one day, and not the whole history.
-            let farthest = self.0.iter().map(|day| day.date).max_by_key(|other| (*other - date).abs());
-            self.0.retain(|day| Some(day.date) != farthest);
-        }
-        let index = self.0.partition_point(|day| day.date < date);
-        self.0.insert(index, DailyUptime { date, ..DailyUptime::default() });
     }
 }

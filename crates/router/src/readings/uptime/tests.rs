@@ -15,7 +15,7 @@ fn play(interval: i64, rounds: &[(i64, Impact, bool)]) -> Vec<[f64; 3]> {
     for &(second, impact, has_issue) in rounds {
         uptime.add(&meter.add(at(second), impact, Some(TimeDelta::seconds(interval)), has_issue));
     }
-    uptime.0.iter().map(|day| [day.monitored_seconds, day.outage_seconds, day.unreachable_seconds]).collect()
+    uptime.all().iter().map(|day| [day.monitored_seconds, day.outage_seconds, day.unreachable_seconds]).collect()
 }
 
 #[test]
@@ -72,6 +72,6 @@ fn time_without_rounds_is_not_monitored() {
 fn only_thirty_days_are_kept() {
     let mut uptime = Uptime::default();
     uptime.add(&Measured { monitored: Some(at(0)..at(40 * DAY + 1)), ..Measured::default() });
-    assert_eq!((uptime.0.len(), uptime.0[0].date), (30, at(11 * DAY).date_naive()));
-    assert_eq!(uptime.recent(at(45 * DAY).date_naive()).len(), 25);
+    assert_eq!((uptime.all().len(), uptime.all()[0].date), (30, at(11 * DAY).date_naive()));
+    assert_eq!(uptime.recent(DailyUptime::DAYS, at(45 * DAY).date_naive()).len(), 25);
 }
