@@ -19,12 +19,14 @@ use crate::monitor::Monitor;
 use crate::response::Id;
 use drawing::Drawing;
 use incidents::Incidents;
+use mark::{Mark, Tone};
 pub(super) use overview::Overview;
 use trend::Trend;
 use uptime::Strip;
 
 mod drawing;
 mod incidents;
+mod mark;
 mod overview;
 mod trend;
 mod uptime;
@@ -87,12 +89,6 @@ impl ClusterPage<'_> {
 
 /// A node or a machine with its charts.
 type Charted<'a> = (&'a Node, Vec<Trend>);
-
-/// A short text, and the class that gives it its colour.
-struct Mark {
-    text: String,
-    class: &'static str,
-}
 
 pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
     let paging = Paging::parse_with_name(&uri)?;
@@ -180,7 +176,7 @@ fn urgency(node: &Node) -> u8 {
 
 /// Returns whether a node needs no attention. A phone then collapses its charts.
 fn is_healthy(node: &Node, trends: &[Trend]) -> bool {
-    matches!(Mark::of_node(node).class, "fine" | "leader") && trends.iter().all(|trend| !trend.is_above_limit)
+    matches!(Mark::of_node(node).tone, Tone::Fine | Tone::Leader) && trends.iter().all(|trend| !trend.is_above_limit)
 }
 
 fn name_of(node: &Node) -> &str {
@@ -237,56 +233,4 @@ fn daily_bars(days: &[DailyPoint]) -> Option<String> {
         format!("M{}.5 20v-{:.1}", 89 - (last.date - day.date).num_days(), day.bytes.max(0.0) / top * 20.0)
     };
     Some(days.iter().map(bar).collect())
-}
-
-impl Mark {
-    fn new(text: impl Into<String>, class: &'static str) -> Self {
-        Self { text: text.into(), class }
-    }
-
-    /// Returns the state of a node in a word or two.
-    fn of_node(node: &Node) -> Self {
-        let class = match (node.health, node.state.as_deref()) {
-            (Health::Dead | Health::Unreachable, _) => "down",
-            (Health::NoData, _) => "unsure",
-            _ if node.is_blocked => "down",
-            (_, Some("Leader")) if !node.is_leader => "down",
-            (_, Some(state)) if node.has_problem && state != "Leader" && !is_following(state) => "down",
-            _ if node.has_problem => "unsure",
-            _ if node.is_leader => "leader",
-            (_, state) if state.is_none_or(is_following) => "fine",
-            _ => "unsure",
-        };
-        Self::new(node.role(), class)
-    }
-
-    /// Returns who leads a cluster; `None` without gossip.
-    fn of_leaders(cluster: &Cluster) -> Option<Self> {
-        let has_gossip = cluster.nodes.iter().any(|node| node.gossip_at.is_some());
-        let mark = match &*cluster.leaders {
-            [] if has_gossip => Self::new("No leader found", "down"),
-            [] => Self::new("Leader unknown: no current gossip", "down"),
-            [leader] if cluster.nodes.iter().any(|node| node.is_leader && node.health == Health::Unreachable) => {
-                Self::new(format!("Leader {leader}, unreachable"), "down")
-            }
-            [leader] if cluster.nodes.iter().any(|node| node.is_leader && node.is_blocked) => {
-                Self::new(format!("Leader {leader}, blocked"), "down")
-            }
-            [leader] => Self::new(format!("Leader {leader}"), "fine"),
-            all => Self::new(format!("{} leaders: {}", all.len(), all.join(", ")), "down"),
-        };
-        cluster.nodes.iter().any(|node| node.is_member).then_some(mark)
-    }
-
-    /// Returns the last reported state of a projection or a subscription.
-    fn of_consumer(consumer: &Consumer) -> Self {
-        let mark = match (consumer.state.as_deref(), consumer.connections) {
-            (Some("Faulted"), _) => Self::new("Faulted", "down"),
-            (Some(state), _) => Self::new(state, "plain"),
-            (None, Some(0.0)) => Self::new("No client", "plain"),
-            (None, Some(_)) => Self::new("Connected", "plain"),
-            (None, None) => Self::new("Unknown", "plain"),
-        };
-        if consumer.current { mark } else { Self::new(format!("No data, last: {}", mark.text), "unsure") }
-    }
 }

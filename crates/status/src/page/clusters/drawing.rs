@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use super::{Mark, is_following, name_of};
+use super::{Mark, Tone, is_following, name_of};
 use crate::api::clusters::{Cluster, Health, Node};
 
 /// More members would hide each other's lines.
@@ -92,15 +92,16 @@ impl<'a> Drawing<'a> {
     /// Returns a line for each faulty link, or only their number if there are many.
     pub(super) fn faults(&self) -> Vec<Mark> {
         let mut faults = Vec::new();
-        for (state, word, class) in [(LinkState::Broken, "Broken", "down"), (LinkState::Unstable, "Unstable", "unsure")]
+        for (state, word, tone) in
+            [(LinkState::Broken, "Broken", Tone::Down), (LinkState::Unstable, "Unstable", Tone::Unsure)]
         {
             let links: Vec<_> = self.links.iter().filter(|link| link.state == state).collect();
             if links.len() > MAX_FAULTS {
-                faults.push(Mark::new(format!("{word} links: {}", links.len()), class));
+                faults.push(Mark::new(format!("{word} links: {}", links.len()), tone));
                 continue;
             }
             for Link { names: [one, other], .. } in links {
-                faults.push(Mark::new(format!("{word} link between {one} and {other}"), class));
+                faults.push(Mark::new(format!("{word} link between {one} and {other}"), tone));
             }
         }
         faults
@@ -140,14 +141,14 @@ impl<'a> Member<'a> {
     /// Returns how this member lists another one in its gossip.
     pub(super) fn view_of(&self, other: &Self) -> Mark {
         if self.node.name == other.node.name {
-            return Mark::new("itself", "self");
+            return Mark::new("itself", Tone::Itself);
         }
         match self.node.sees.iter().find(|peer| Some(&peer.name) == other.node.name.as_ref()) {
-            None => Mark::new("missing", "down"),
-            Some(peer) if !peer.alive => Mark::new("dead", "down"),
-            Some(peer) if peer.recently_lost => Mark::new("unstable", "unsure"),
-            Some(peer) if is_following(&peer.state) => Mark::new("alive", "plain"),
-            Some(peer) => Mark::new(&*peer.state, "plain"),
+            None => Mark::new("missing", Tone::Down),
+            Some(peer) if !peer.alive => Mark::new("dead", Tone::Down),
+            Some(peer) if peer.recently_lost => Mark::new("unstable", Tone::Unsure),
+            Some(peer) if is_following(&peer.state) => Mark::new("alive", Tone::Plain),
+            Some(peer) => Mark::new(&*peer.state, Tone::Plain),
         }
     }
 
