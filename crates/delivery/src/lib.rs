@@ -56,7 +56,10 @@ pub use self::{
     },
     integration::validate_name,
     issue_log::{issue_changed, mute_ended, mute_started},
-    lane::{Action, AlertLane, BatchLane, ClosingLane, Gate, Next, Ticket, Unsaved, later, log_position, size, sooner},
+    lane::{
+        Action, AlertLane, BatchLane, ClosingLane, Gate, Next, Ticket, Unsaved, later, leading_accepted, log_position,
+        size, sooner,
+    },
     mute::LONGEST_AUTHOR,
     pipeline::{
         Effects, Hold, HoldReason, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState,

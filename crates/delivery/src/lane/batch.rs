@@ -280,8 +280,8 @@ impl BatchLane {
     /// Returns the most events that a crash would repeat after the next batch.
     fn repeats(&self) -> u64 {
         let last = self.queue.position(self.profile.batch() - 1);
-        let end = last.map_or(self.position.number(), |last| last.number().saturating_add(1));
-        self.durable.map_or(0, |durable| end.saturating_sub(durable.number()))
+        let end = last.map_or(self.position, |last| last.after(1));
+        self.durable.map_or(0, |durable| end.number().saturating_sub(durable.number()))
     }
 
     /// Returns the next step.

@@ -30,7 +30,7 @@ impl Outcomes {
         let missing = || SinkError::new(SinkErrorKind::Unconfirmed, "the sink returned no outcome for this event");
         let mut all = result.unwrap_or_else(|error| vec![Outcome::Failed(error); events]);
         all.resize_with(events, || Outcome::Failed(missing()));
-        let leading = all.iter().take_while(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        let leading = leading_accepted(&all);
         // This is empty after most calls.
         let rest = &all[leading..];
         let accepted = leading + count_accepted(rest);
@@ -53,6 +53,11 @@ impl Outcomes {
         }
         Self { all, is_answered, is_recovery }
     }
+}
+
+/// Returns the number of outcomes before the first one that is not accepted.
+pub fn leading_accepted(outcomes: &[Outcome]) -> usize {
+    outcomes.iter().take_while(|outcome| matches!(outcome, Outcome::Accepted(_))).count()
 }
 
 pub(super) fn count_accepted(outcomes: &[Outcome]) -> usize {

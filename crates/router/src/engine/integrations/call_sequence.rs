@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_delivery::Ticket;
+use tidegate_delivery::{Ticket, leading_accepted};
 use tidegate_sink::{Delivery, Outcome, SinkError};
 use tokio::time::Instant;
 
@@ -34,8 +34,7 @@ impl CallSequence {
         for (&ticket, batch) in tickets.iter().zip(&batches) {
             let began = Instant::now();
             let result = sink.deliver(batch).await;
-            let accepted = result.iter().flatten().take_while(|outcome| matches!(outcome, Outcome::Accepted(_)));
-            let is_accepted = accepted.count() >= batch.len();
+            let is_accepted = result.as_deref().map_or(0, leading_accepted) >= batch.len();
             sent.push(Sent { ticket, result, duration: began.elapsed() });
             if !is_accepted || start.elapsed() >= SEQUENCE_TIME {
                 break;

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_delivery::leading_accepted;
 use tidegate_sink::{Outcome, SinkError};
 
 use crate::Calls;
@@ -23,7 +24,7 @@ impl Results {
         now: DateTime<Utc>,
     ) -> bool {
         let outcomes = result.as_deref().unwrap_or_default();
-        let leading = outcomes.iter().take_while(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        let leading = leading_accepted(outcomes);
         // This is empty after most calls.
         let rest = &outcomes[leading..];
         self.calls.add(result.is_ok().then_some(rest), duration);
