@@ -1,6 +1,5 @@
 //! One cluster of three nodes: the cost of monitoring it, and the time from an outage to its page.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -12,6 +11,8 @@ use tidegate_mock_kurrentdb::{Cluster, Nodes};
 use tokio::time::sleep;
 
 use crate::http::{Server, empty_response};
+use crate::metrics::collector::Collector;
+use crate::metrics::otlp::OTLP;
 use crate::process::Process;
 use crate::report::{Values, megabytes, row, table};
 
@@ -84,19 +85,14 @@ impl Monitored {
 
 /// Runs `cluster`.
 pub(crate) async fn measure() {
-    let requests = Arc::new(AtomicUsize::new(0));
-    let counted = Arc::clone(&requests);
-    let collector = Server::start(move |_| {
-        counted.fetch_add(1, Ordering::Relaxed);
-        Some(empty_response(200))
-    });
-    let address = collector.address;
+    let collector = Collector::start(OTLP);
+    let address = collector.address();
     let otlp =
         format!("[[integration]]\nname = 'metrics'\nsink = 'otlp'\nsource = 'metrics'\nendpoint = 'http://{address}'");
     let delays = OUTAGES.map(|(_, outage)| join_all(OFFSETS.map(|offset| time_to_page(outage, offset))));
     let delays = join_all(delays).await;
     let (alerts, metrics) = tokio::join!(cost(""), cost(&otlp));
-    assert!(requests.load(Ordering::Relaxed) > 0, "tidegate has not forwarded its samples");
+    assert!(collector.take().samples > 0, "tidegate has not forwarded its samples");
 
     table(
         "One healthy cluster of three nodes:",

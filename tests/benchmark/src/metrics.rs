@@ -1,12 +1,12 @@
 //! The metrics of many KurrentDB clusters, sent to OTLP and to CloudWatch.
 
 mod cloudwatch;
-mod collector;
+pub(crate) mod collector;
 pub(crate) mod floor;
 pub(crate) mod forward;
 pub(crate) mod home_page;
 mod nodes;
-mod otlp;
+pub(crate) mod otlp;
 pub(crate) mod shards;
 
 use std::fmt::Write as _;

@@ -8,7 +8,7 @@ use crate::http::{Message, Response, Server};
 
 /// A service for metrics.
 #[derive(Clone, Copy)]
-pub(super) struct Destination {
+pub(crate) struct Destination {
     pub(super) name: &'static str,
     /// The keys of its integration, without the endpoint.
     pub(super) settings: &'static str,
@@ -19,20 +19,20 @@ pub(super) struct Destination {
 }
 
 #[derive(Default)]
-pub(super) struct Received {
+pub(crate) struct Received {
     pub(super) bytes: usize,
-    pub(super) samples: usize,
+    pub(crate) samples: usize,
     /// The nodes, as the requests encode them.
     pub(super) nodes: HashSet<Vec<u8>>,
 }
 
-pub(super) struct Collector {
+pub(crate) struct Collector {
     server: Server,
     received: Arc<Mutex<Received>>,
 }
 
 impl Collector {
-    pub(super) fn start(destination: Destination) -> Self {
+    pub(crate) fn start(destination: Destination) -> Self {
         let received = Arc::<Mutex<Received>>::default();
         let shared = Arc::clone(&received);
         let server = Server::start(move |request| {
@@ -43,12 +43,12 @@ impl Collector {
         Self { server, received }
     }
 
-    pub(super) fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.server.address
     }
 
     /// Returns the counts since the last call.
-    pub(super) fn take(&self) -> Received {
+    pub(crate) fn take(&self) -> Received {
         std::mem::take(&mut self.received.lock().expect("no panic"))
     }
 }

@@ -14,7 +14,7 @@ const GAUGE: usize = 5;
 const SUM: usize = 7;
 const DATA_POINT: usize = 1;
 
-pub(super) const OTLP: Destination =
+pub(crate) const OTLP: Destination =
     Destination { name: "OTLP", settings: "sink = 'otlp'", is_essential: false, min_clusters: 1, receive };
 
 fn receive(request: &Message, received: &mut Received) -> Response {
