@@ -8,7 +8,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     env:
       TIDEGATE_IMAGE: ${{ vars.TIDEGATE_IMAGE }}
     steps:
@@ -19,7 +19,7 @@ jobs:
           fetch-depth: 0
       - name: Check that the tag matches the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu
+      - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu && rustup component add llvm-tools
       - run: sudo apt-get update && sudo apt-get install -y buildah debian-archive-keyring mmdebstrap umoci
       - run: cargo install --locked mdbook@0.5.2
       - run: tests/compat/api
