@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use bytes::BytesMut;
 use http::Method;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 
 use super::Reply;
@@ -117,10 +117,12 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
     let Ok(address) = listener.local_addr() else { return };
     let mut changes = cluster.changes();
     let mut open = Some((listener, JoinSet::new()));
+    let mut reservation = None;
     loop {
         changes.borrow_and_update();
         if !cluster.listens(node) {
             open = None;
+            reservation = reservation.or_else(|| reserve(address).ok());
         } else if open.is_none() {
             let host = cluster.with(node, |node| node.endpoint.host.parse());
             let address = SocketAddr::new(host.unwrap_or(address.ip()), address.port());
@@ -143,6 +145,18 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
             Some(_) = connections.join_next() => {}
         }
     }
+}
+
+/// Binds `address` without listening, so that Linux does not reassign the port of a stopped node.
+fn reserve(address: SocketAddr) -> io::Result<TcpSocket> {
+    // Other systems may ignore connection attempts to such a socket, or prevent the node from listening again.
+    if !cfg!(target_os = "linux") {
+        return Err(io::ErrorKind::Unsupported.into());
+    }
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    Ok(socket)
 }
 
 async fn serve(stream: TcpStream, protocol: Protocol, cluster: Cluster, node: usize) {

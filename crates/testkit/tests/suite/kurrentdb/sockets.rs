@@ -58,6 +58,20 @@ async fn a_killed_node_refuses_connections_until_it_starts_again() {
     assert!(get(address, "/gossip").await.expect("a response").contains("\"Follower\""));
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_killed_node_keeps_its_port() {
+    let cluster = Cluster::builder().insecure().build();
+    cluster.kill(2);
+    let nodes = cluster.serve().await.expect("ports");
+    // The listening task must run first.
+    tokio::task::yield_now().await;
+    let error = get(nodes.address(2), "/gossip").await.expect_err("nothing listens");
+    assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused);
+    let error = tokio::net::TcpSocket::new_v4().expect("a socket").bind(nodes.address(2)).expect_err("a reserved port");
+    assert_eq!(error.kind(), io::ErrorKind::AddrInUse);
+}
+
 #[tokio::test(start_paused = true)]
 async fn responses_are_delayed_and_a_hanging_node_does_not_respond() {
     let cluster = Cluster::builder().insecure().with_speed(10.0).build();
