@@ -11,10 +11,9 @@ use tidegate_detect::kinds::FigureInput;
 use tidegate_event::{ClusterState, ClusterViews, Name, Presence, Resource, Sample};
 
 use super::daily::Daily;
-use super::days::KEPT_DAYS;
 use super::meters::{LogMeter, NodeMeters, Timed, Volume};
 use super::uptime::UptimeMeter;
-use super::{ClusterFigures, DailyUptime, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
+use super::{ClusterFigures, KEEP, MAX_NODES, Nodes, VolumeFigures, node_resource};
 
 #[derive(Debug, Default)]
 pub(super) struct Clusters {
@@ -158,8 +157,8 @@ impl Clusters {
         }
         if let Some(history) = self.daily.get(&resource) {
             figures.bytes_per_day = history.days.average(now.date_naive());
-            figures.days = history.days.recent(KEPT_DAYS, now.date_naive()).to_vec();
-            figures.uptime = history.uptime.recent(DailyUptime::DAYS, now.date_naive()).to_vec();
+            figures.days = history.days.until(now.date_naive());
+            figures.uptime = history.uptime.until(now.date_naive());
             figures.last_scavenge_at = history.last_scavenge_at;
             figures.watched_since = history.watched_since;
         }
@@ -179,7 +178,7 @@ impl Clusters {
             current: volume.used.current(now).is_some(),
             bytes_per_day,
             days_until_full: bytes_per_day.filter(|growth| *growth > 0.0).map(|growth| free / growth),
-            days: days.map(|days| days.recent(KEPT_DAYS, now.date_naive()).to_vec()).unwrap_or_default(),
+            days: days.map(|days| days.until(now.date_naive())).unwrap_or_default(),
         })
     }
 }

@@ -6,10 +6,9 @@ use chrono::{DateTime, NaiveDate, Utc};
 use tidegate_event::Resource;
 use tidegate_store::Change;
 
-use super::DailyPoint;
 use super::days::{Days, KEPT_DAYS};
-use super::record;
-use super::uptime::{Measured, Uptime};
+use super::uptime::Measured;
+use super::{DailyPoint, DailyUptime, record};
 
 /// The limit for the memory: about 80 MB. It has room for four volumes on each node that has readings.
 const MAX_HISTORIES: usize = 50_000;
@@ -24,7 +23,7 @@ const OUTAGE_SAVE_SECONDS: i64 = 60;
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) days: Days<DailyPoint>,
-    pub(super) uptime: Uptime,
+    pub(super) uptime: Days<DailyUptime>,
     /// The position in the log up to which the days count. The writes since the last save follow from it after a restart.
     pub(super) position: Option<(DateTime<Utc>, u64)>,
     pub(super) watched_since: Option<DateTime<Utc>>,
@@ -93,7 +92,7 @@ impl Daily {
     /// Adds bytes to a day of the writes or of the used space.
     pub(super) fn add_bytes(&mut self, resource: &Resource, date: NaiveDate, bytes: f64) {
         self.update(resource, |history| {
-            history.days.add(date, bytes);
+            history.days.entry(date).bytes += bytes;
             true
         });
     }
@@ -104,7 +103,7 @@ impl Daily {
             let is_first = history.days.recent(1, at.date_naive()).is_empty();
             if is_first {
                 // Rounded like the record, so that a restart does not look like growth.
-                history.days.add(at.date_naive(), (bytes / record::MIB).round() * record::MIB);
+                history.days.entry(at.date_naive()).bytes += (bytes / record::MIB).round() * record::MIB;
             }
             is_first
         });

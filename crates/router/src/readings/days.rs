@@ -8,7 +8,7 @@ pub(super) const KEPT_DAYS: u8 = 90;
 const WEEK: u8 = 7;
 
 /// The figures of one day.
-pub(super) trait Day {
+pub(super) trait Day: Clone {
     /// The number of days that a history keeps.
     const KEPT: u8;
 
@@ -24,6 +24,11 @@ pub(super) struct Days<T>(Vec<T>);
 impl<T: Day> Days<T> {
     pub(super) fn all(&self) -> &[T] {
         &self.0
+    }
+
+    /// Returns the days with data among the [`Day::KEPT`] days that end with `today`.
+    pub(super) fn until(&self, today: NaiveDate) -> Vec<T> {
+        self.recent(T::KEPT, today).to_vec()
     }
 
     /// Returns the days with data among the `count` days that end with `today`.
@@ -66,18 +71,13 @@ impl Day for DailyPoint {
 }
 
 impl Days<DailyPoint> {
-    /// Adds bytes to the point of a day.
-    pub(super) fn add(&mut self, date: NaiveDate, bytes: f64) {
-        self.entry(date).bytes += bytes;
-    }
-
     /// Divides bytes evenly over a period. Ignores a period that is empty, or longer than the history.
     pub(super) fn spread(&mut self, from: DateTime<Utc>, to: DateTime<Utc>, bytes: f64) {
         if to <= from || (to - from).num_days() >= i64::from(KEPT_DAYS) {
             return;
         }
         for (date, part) in split(from, to) {
-            self.add(date, bytes * part.as_seconds_f64() / (to - from).as_seconds_f64());
+            self.entry(date).bytes += bytes * part.as_seconds_f64() / (to - from).as_seconds_f64();
         }
     }
 

@@ -8,7 +8,6 @@ use tidegate_store::{Change, Space};
 
 use super::daily::History;
 use super::days::Days;
-use super::uptime::Uptime;
 use super::{DailyPoint, DailyUptime};
 
 pub(super) const PREFIX: &str = "daily/";
@@ -65,9 +64,9 @@ pub(super) fn read(key: &str, bytes: &[u8]) -> Option<(Resource, History)> {
         Saved::read(key, bytes).ok()?;
     let mut days = Days::<DailyPoint>::default();
     for (date, value) in runs.into_iter().flat_map(|(first, values)| first.iter_days().zip(values)) {
-        days.add(date, value as f64 * unit(&resource));
+        days.entry(date).bytes += value as f64 * unit(&resource);
     }
-    let mut uptime = Uptime::default();
+    let mut uptime = Days::default();
     for (date, seconds) in uptime_days {
         let [monitored_seconds, outage_seconds, unreachable_seconds] = seconds.map(f64::from);
         *uptime.entry(date) = DailyUptime { date, monitored_seconds, outage_seconds, unreachable_seconds };

@@ -18,8 +18,6 @@ const ALWAYS_COUNTED: TimeDelta = TimeDelta::minutes(1);
 
 pub(super) type Period = Range<DateTime<Utc>>;
 
-pub(super) type Uptime = Days<DailyUptime>;
-
 /// Turns the gossip rounds of a cluster into periods. The result of a round applies until the next one.
 ///
 /// An interruption counts from its first round, but only once `cluster-unavailable` confirms it. So an election is no outage.
@@ -101,7 +99,7 @@ impl Day for DailyUptime {
     }
 }
 
-impl Uptime {
+impl Days<DailyUptime> {
     pub(super) fn add(&mut self, measured: &Measured) {
         if let Some(period) = &measured.monitored {
             self.add_to(period, |day| &mut day.monitored_seconds);

@@ -11,7 +11,7 @@ fn at(second: i64) -> DateTime<Utc> {
 /// unreachable seconds of each day.
 fn play(interval: i64, rounds: &[(i64, Impact, bool)]) -> Vec<[f64; 3]> {
     let mut meter = UptimeMeter::default();
-    let mut uptime = Uptime::default();
+    let mut uptime = Days::<DailyUptime>::default();
     for &(second, impact, has_issue) in rounds {
         uptime.add(&meter.add(at(second), impact, Some(TimeDelta::seconds(interval)), has_issue));
     }
@@ -70,8 +70,8 @@ fn time_without_rounds_is_not_monitored() {
 
 #[test]
 fn only_thirty_days_are_kept() {
-    let mut uptime = Uptime::default();
+    let mut uptime = Days::<DailyUptime>::default();
     uptime.add(&Measured { monitored: Some(at(0)..at(40 * DAY + 1)), ..Measured::default() });
     assert_eq!((uptime.all().len(), uptime.all()[0].date), (30, at(11 * DAY).date_naive()));
-    assert_eq!(uptime.recent(DailyUptime::DAYS, at(45 * DAY).date_naive()).len(), 25);
+    assert_eq!(uptime.until(at(45 * DAY).date_naive()).len(), 25);
 }
