@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use tidegate_sink::Outcome;
+use tidegate_delivery::CallResult;
 
 /// The calls of a sink, by result and by duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -38,14 +38,14 @@ impl Calls {
         self.accepted + self.rejected + self.failed
     }
 
-    /// Adds a call. `rest`: its outcomes from the first that is not accepted; `None` if the whole call failed.
-    pub(crate) fn add(&mut self, rest: Option<&[Outcome]>, duration: Duration) {
-        let count = match rest {
-            Some([]) => &mut self.accepted,
-            Some(rest) if rest.iter().any(|outcome| matches!(outcome, Outcome::Rejected(_))) => &mut self.rejected,
-            _ => &mut self.failed,
-        };
-        *count += 1;
+    pub(crate) fn add(&mut self, result: &CallResult, duration: Duration) {
+        if result.is_accepted() {
+            self.accepted += 1;
+        } else if result.has_rejection() {
+            self.rejected += 1;
+        } else {
+            self.failed += 1;
+        }
         let mut counts = self.durations.iter_mut().zip(Self::LIMITS);
         if let Some((count, _)) = counts.find(|(_, limit)| duration <= *limit) {
             *count += 1;

@@ -32,7 +32,7 @@ pub(crate) use outbox::{
     Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, closed_by_hand, read_episode,
 };
 pub use outbox::{Next, Unsaved};
-pub use outcomes::leading_accepted;
+pub use outcomes::CallResult;
 pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
 pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};
 

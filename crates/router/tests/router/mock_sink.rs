@@ -22,6 +22,8 @@ pub(crate) enum Response {
     Late(Duration),
     /// Fails after a delay.
     FailLate(Duration, SinkErrorKind),
+    /// Returns this many accepted outcomes, for a batch of any size.
+    Outcomes(usize),
     Hang,
     Panic,
 }
@@ -128,6 +130,7 @@ impl Sink for MockSink {
                 return Ok(vec![Outcome::Rejected(Reason::new("invalid")); batch.len()]);
             }
             Response::Fail(kind) => return Err(SinkError::new(kind, "the script")),
+            Response::Outcomes(count) => return Ok(vec![Outcome::Accepted(None); count]),
             Response::Hang => return std::future::pending().await,
             Response::Panic => panic!("a scripted panic"),
             Response::Late(wait) => tokio::time::sleep(wait).await,

@@ -58,6 +58,19 @@ async fn a_panic_in_a_sink_affects_only_its_delivery() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_status_is_right_if_a_sink_returns_the_wrong_number_of_outcomes() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    sink.next([Response::Outcomes(0), Response::Outcomes(3)]);
+    let router = run(world.router().with_integration(integration("ops", &sink))).await;
+    router.publish(world.notification("backup", 0)).await;
+    wait(10).await;
+    let status = router.handle.snapshot().await.expect("the router runs").integrations.remove(0);
+    assert_eq!((status.calls.failed, status.calls.accepted, status.delivered), (1, 1, 1));
+    let (_, error) = status.last_error.expect("an error");
+    assert!(error.contains("the sink returned no outcome for this event"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_rejected_notification_becomes_a_dead_letter_and_the_lane_continues() {
     let (world, sink) = (World::new(), MockSink::new("ops"));
     sink.always(Response::REJECT_BAD);

@@ -16,7 +16,7 @@ use crate::StoryKind;
 use crate::history::Attempt;
 use crate::issue_log;
 use crate::lane::gate::Payload;
-use crate::lane::outcomes::{Outcomes, count_accepted};
+use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
 
 /// A delivery that has ended.
@@ -51,7 +51,7 @@ impl Outbox {
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);
         let postponement = Attempt::postponement(&outcomes.all);
-        let mut earlier = gate.accepted() + self.in_flight() as u64 - count_accepted(&outcomes.all) as u64;
+        let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
         for ((id, delivery), outcome) in deliveries.into_iter().zip(outcomes.all) {
             earlier += u64::from(matches!(outcome, Outcome::Accepted(_)));
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };

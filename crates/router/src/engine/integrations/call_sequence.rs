@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tidegate_delivery::{Ticket, leading_accepted};
-use tidegate_sink::{Delivery, Outcome, SinkError};
+use tidegate_delivery::{CallResult, Ticket};
+use tidegate_sink::Delivery;
 use tokio::time::Instant;
 
 use crate::sink_calls::SinkCaller;
@@ -14,7 +14,7 @@ const SEQUENCE_TIME: Duration = Duration::from_millis(10);
 /// A call that has ended.
 pub(super) struct Sent {
     pub(super) ticket: Ticket,
-    pub(super) result: Result<Vec<Outcome>, SinkError>,
+    pub(super) result: CallResult,
     pub(super) duration: Duration,
 }
 
@@ -33,8 +33,8 @@ impl CallSequence {
         let (mut tickets, batches): (Vec<_>, Vec<_>) = batches.into_iter().unzip();
         for (&ticket, batch) in tickets.iter().zip(&batches) {
             let began = Instant::now();
-            let result = sink.deliver(batch).await;
-            let is_accepted = result.as_deref().map_or(0, leading_accepted) >= batch.len();
+            let result = CallResult::new(sink.deliver(batch).await, batch.len());
+            let is_accepted = result.is_accepted();
             sent.push(Sent { ticket, result, duration: began.elapsed() });
             if !is_accepted || start.elapsed() >= SEQUENCE_TIME {
                 break;

@@ -1,8 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_delivery::leading_accepted;
-use tidegate_sink::{Outcome, SinkError};
+use tidegate_delivery::CallResult;
 
 use crate::Calls;
 
@@ -17,34 +16,16 @@ pub(super) struct Results {
 
 impl Results {
     /// Adds the result of a delivery. Returns whether the service has accepted an event.
-    pub(super) fn add(
-        &mut self,
-        result: &Result<Vec<Outcome>, SinkError>,
-        duration: Duration,
-        now: DateTime<Utc>,
-    ) -> bool {
-        let outcomes = result.as_deref().unwrap_or_default();
-        let leading = leading_accepted(outcomes);
-        // This is empty after most calls.
-        let rest = &outcomes[leading..];
-        self.calls.add(result.is_ok().then_some(rest), duration);
-        let error = result.as_ref().err().map(SinkError::words).or_else(|| rest.iter().rev().find_map(describe));
-        if let Some(error) = error {
+    pub(super) fn add(&mut self, result: &CallResult, duration: Duration, now: DateTime<Utc>) -> bool {
+        self.calls.add(result, duration);
+        if let Some(error) = result.last_error() {
             self.last_error = Some((now, error));
         }
-        let accepted = leading + rest.iter().filter(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        let accepted = result.accepted();
         self.delivered += accepted as u64;
         if accepted > 0 {
             self.last_success = Some(now);
         }
         accepted > 0
-    }
-}
-
-fn describe(outcome: &Outcome) -> Option<String> {
-    match outcome {
-        Outcome::Rejected(reason) => Some(format!("rejected: {reason}")),
-        Outcome::Failed(error) => Some(error.words()),
-        Outcome::Accepted(_) | Outcome::Untouched => None,
     }
 }

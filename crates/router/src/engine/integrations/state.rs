@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
-    Action, AlertLane, BatchLane, ClosingLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState,
-    Replayed, Retention, SeriesCount, Ticket, Unsaved,
+    Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, Health, Integration, Next, READ_BYTES, Recipient,
+    RecipientState, Replayed, Retention, SeriesCount, Ticket, Unsaved,
 };
 use tidegate_event::{IssueKey, Name, Severity};
-use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
+use tidegate_sink::{Delivery, Probe, SinkError};
 use tidegate_store::{BatchChunk, Change, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
@@ -39,9 +39,9 @@ pub(crate) struct Done {
 
 pub(super) enum TaskResult {
     /// A call with issues and notifications, and its duration.
-    Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    Alerts(Ticket, CallResult, Duration),
     /// A call from the closing lane, and its duration.
-    Closes(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    Closes(Ticket, CallResult, Duration),
     /// Calls with logs and metrics.
     Lines(CallSequence),
     /// With the position from which the chunk was read.
@@ -209,7 +209,7 @@ impl IntegrationState {
         let sink = SinkCaller::new(&self.integration);
         self.spawn_call(tasks, async move {
             let began = Instant::now();
-            let result = sink.deliver(&batch).await;
+            let result = CallResult::new(sink.deliver(&batch).await, batch.len());
             output(ticket, result, began.elapsed())
         });
     }
@@ -319,13 +319,13 @@ impl IntegrationState {
         match output {
             TaskResult::Alerts(ticket, result, duration) => {
                 self.has_accepted |= self.results.add(&result, duration, now) && !is_former;
-                changes = self.alerts.settle(ticket, result, gate, now);
+                changes = self.alerts.settle(ticket, result.into_result(), gate, now);
                 self.retention.follow(&mut changes, now);
             }
             TaskResult::Closes(ticket, result, duration) => {
                 self.results.add(&result, duration, now);
                 if let Some(closes) = &mut self.closes {
-                    closes.settle(ticket, result, gate, now);
+                    closes.settle(ticket, result.into_result(), gate, now);
                 }
             }
             TaskResult::Lines(sequence) => {
@@ -335,7 +335,7 @@ impl IntegrationState {
                     self.has_accepted |= self.results.add(result, *duration, now) && !is_former;
                 }
                 if let Some(batch) = &mut self.batch {
-                    let results = sequence.sent.into_iter().map(|sent| (sent.ticket, sent.result));
+                    let results = sequence.sent.into_iter().map(|sent| (sent.ticket, sent.result.into_result()));
                     batch.settle_series(results, &sequence.unsent, gate, now);
                 }
             }
