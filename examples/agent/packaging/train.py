@@ -1,7 +1,8 @@
 """Runs tidegate with typical workloads, so that an instrumented binary records a profile.
 
 The compiler optimises code for size if it never runs here. So each frequent task of the agent needs a workload.
-The workloads do not use the input of the benchmarks, because that would overstate the gain.
+The logs, metrics and alerts differ from those of the benchmarks, because the same input would overstate the gain.
+Only the cluster simulator is the same.
 """
 
 import argparse
@@ -20,7 +21,7 @@ import tempfile
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -30,9 +31,9 @@ LOGS = [
     REPOSITORY / "crates/simulated/tests/suite/console/26.1-stop-times-out.json.gz",
     REPOSITORY / "crates/simulated/tests/suite/console/26.1-truncation.json.gz",
 ]
-METRICS = [
-    REPOSITORY / "crates/sources/kurrentdb/tests/fixtures/metrics/v24.10-leader.prom",
-    REPOSITORY / "tests/agent/suite/node_exporter.prom",
+METRIC_PAGES = [
+    (REPOSITORY / "crates/sources/kurrentdb/tests/fixtures/metrics/v24.10-leader.prom").read_text(),
+    (REPOSITORY / "tests/agent/suite/node_exporter.prom").read_text(),
 ]
 # An instrumented build needs less than a minute for each workload.
 TIMEOUT_SECONDS = 300
@@ -62,13 +63,13 @@ def randomise_values(page: str) -> bytes:
 
 
 class Services(BaseHTTPRequestHandler):
-    """Serves metrics at /FILE_NUMBER, and accepts each request of a sink."""
+    """Serves metrics at /PAGE_NUMBER, and accepts each request of a sink."""
 
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
-        self.respond("text/plain; version=0.0.4", randomise_values(METRICS[int(self.path[1:])].read_text()))
+        self.respond("text/plain; version=0.0.4", randomise_values(METRIC_PAGES[int(self.path[1:])]))
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["content-length"]))
@@ -105,17 +106,28 @@ class Agent:
         with HTTP.open(request, timeout=TIMEOUT_SECONDS) as response:
             return str(response.read().decode())
 
+    def count_deliveries(self, integration: str) -> int:
+        series = f'tidegate_integration_delivered_total{{integration="{integration}"}} '
+        lines = self.request("/metrics").splitlines()
+        return sum(int(line.removeprefix(series)) for line in lines if line.startswith(series))
+
+    def wait_for_start(self) -> None:
+        self.wait_until(lambda: bool(self.request("/health/ready")), "the agent is not ready")
+
     def wait_for_deliveries(self, integration: str, count: int) -> None:
-        counter = re.compile(rf'^tidegate_\w*delivered\w*\{{.*"{integration}".*\}} (\S+)', re.MULTILINE)
+        error = f"the integration {integration} has not delivered {count} events"
+        self.wait_until(lambda: self.count_deliveries(integration) >= count, error)
+
+    def wait_until(self, is_done: Callable[[], bool], error: str) -> None:
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while time.monotonic() < deadline:
             if self.process.poll() is not None:
                 sys.exit(f"train.py: the agent exited with code {self.process.returncode}")
             with suppress(OSError):
-                if (values := counter.findall(self.request("/metrics"))) and sum(map(float, values)) >= count:
+                if is_done():
                     return
             time.sleep(0.5)
-        sys.exit(f"train.py: the integration {integration} has not delivered {count} events")
+        sys.exit(f"train.py: {error}")
 
     def stop(self) -> None:
         """Stops the agent with SIGTERM, because a killed process writes no profile."""
@@ -167,6 +179,7 @@ class Training:
             process = subprocess.Popen(command, cwd=directory, env=variables, stdout=log, stderr=log)
         agent = Agent(process, f"http://{address}")
         try:
+            agent.wait_for_start()
             yield agent
             agent.stop()
         except BaseException:
@@ -189,7 +202,7 @@ def forward_logs(training: Training) -> None:
 
 
 def forward_metrics(training: Training) -> None:
-    targets = [f"{training.serve()}/{number % len(METRICS)}" for number in range(100)]
+    targets = [f"{training.serve()}/{number % len(METRIC_PAGES)}" for number in range(100)]
     source = f"[[source]]\ntype = 'prometheus'\ncluster = 'orders'\ninterval = '1s'\ntargets = {targets}\n"
     rule = "[[rule]]\nname = 'load'\nmetric = 'node_load1'\nopen = { above = 100 }\n"
     for sink, samples in [("otlp", 1_000_000), ("cloudwatch-metrics", 200_000)]:
@@ -211,7 +224,6 @@ def deliver_alerts(training: Training) -> None:
     single = training.integration("single", "webhook", "issues")
     grouped = training.integration("grouped", "webhook", "issues") + "group_by = ['namespace']\ngroup_wait = '1s'\n"
     with training.agent("[[source]]\ntype = 'alertmanager'\n" + single + grouped) as agent:
-        agent.wait_for_deliveries("single", 0)
         # Prometheus repeats the alerts that still fire.
         for _ in range(5):
             post(agent)
