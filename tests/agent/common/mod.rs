@@ -61,7 +61,17 @@ pub(crate) struct ClosedPort(TcpSocket);
 impl ClosedPort {
     /// Reserves a port without listening on it.
     pub(crate) fn new() -> Self {
+        Self::bind(false)
+    }
+
+    /// Reserves a port on which a server can still listen. The port stays reserved while that server is down.
+    pub(crate) fn for_server() -> Self {
+        Self::bind(true)
+    }
+
+    fn bind(is_reusable: bool) -> Self {
         let socket = TcpSocket::new_v4().expect("a socket");
+        socket.set_reuseaddr(is_reusable).expect("a socket");
         socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a free port");
         Self(socket)
     }

@@ -6,12 +6,11 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde_json::json;
 use tidegate::base::{Clock, SystemClock};
 use tidegate_harness::postgres::Postgres;
-use tokio::net::TcpSocket;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::common::TIME_LIMIT;
 use crate::common::http::{Response, send};
 use crate::common::site::{Agent, Site};
+use crate::common::{ClosedPort, TIME_LIMIT};
 use crate::link::Link;
 use crate::receiver::{OPENED, Receiver};
 
@@ -49,9 +48,8 @@ impl Shard {
 
     /// Creates an agent without starting it. `more` continues its `[[integration]]`.
     pub(crate) async fn member(&self, name: &'static str, more: &str) -> Member {
-        let port = TcpSocket::new_v4().expect("a socket");
-        port.set_reuseaddr(true).and_then(|()| port.bind(([127, 0, 0, 1], 0).into())).expect("a free port");
-        let address = port.local_addr().expect("bound").to_string();
+        let port = ClosedPort::for_server();
+        let address = port.address();
         let link = Link::to(self.database_port).await;
         let site = Site::new(&format!(
             "[status]\nlisten = '{address}'\n\
@@ -91,7 +89,7 @@ pub(crate) struct Member {
     agent: Option<Agent>,
     pub(crate) site: Site,
     /// Keeps the port reserved while the agent is down.
-    _port: TcpSocket,
+    _port: ClosedPort,
 }
 
 impl Member {

@@ -4,12 +4,11 @@ use std::ffi::OsStr;
 use std::process::{Child, Command, Stdio};
 
 use tidegate_testkit::model::SlackMessage;
-use tokio::net::TcpSocket;
 
 use crate::common::http::get;
 use crate::common::site::Site;
 use crate::common::slack::Slack;
-use crate::common::{assert_contains, wait_until};
+use crate::common::{ClosedPort, assert_contains, wait_until};
 
 const RULES: &str = r#"
 [[rule]]
@@ -55,10 +54,8 @@ fn set_depth(site: &Site, depth: u32) {
 #[ignore = "needs a node exporter in TIDEGATE_NODE_EXPORTER"]
 async fn rule_on_a_node_exporter_opens_outlasts_an_outage_and_closes() {
     let program = std::env::var_os("TIDEGATE_NODE_EXPORTER").expect("TIDEGATE_NODE_EXPORTER");
-    // Keeps the port reserved while the exporter is down.
-    let port = TcpSocket::new_v4().expect("a socket");
-    port.set_reuseaddr(true).and_then(|()| port.bind(([127, 0, 0, 1], 0).into())).expect("a free port");
-    let (address, slack) = (port.local_addr().expect("bound").to_string(), Slack::start().await);
+    let port = ClosedPort::for_server();
+    let (address, slack) = (port.address(), Slack::start().await);
     let site = Site::new(&format!(
         "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://{address}/metrics\"]\n\
          interval = \"2s\"\n{RULES}{}",

@@ -7,10 +7,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tidegate::event::internal::desaturate;
 use tidegate_testkit::server::{Server, text};
-use tokio::net::TcpSocket;
 use tokio::time::sleep;
 
 use super::Prometheus;
+use crate::common::ClosedPort;
 use crate::common::http::send;
 use crate::common::site::Site;
 
@@ -107,10 +107,8 @@ async fn read_with_prometheus(site: &Site, server: &Server) -> Vec<Sample> {
     let targets: Value = PAGES.iter().map(target).collect();
     let job = json!({ "job_name": "pages", "scrape_interval": "3s", "static_configs": targets });
     site.write("prometheus.yml", json!({ "scrape_configs": [job] }).to_string());
-    // Keeps the port reserved until Prometheus listens.
-    let port = TcpSocket::new_v4().expect("a socket");
-    port.set_reuseaddr(true).and_then(|()| port.bind(([127, 0, 0, 1], 0).into())).expect("a free port");
-    let address = port.local_addr().expect("bound").to_string();
+    let port = ClosedPort::for_server();
+    let address = port.address();
     let mut command = Command::new(std::env::var_os("TIDEGATE_PROMETHEUS").expect("TIDEGATE_PROMETHEUS"));
     command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address", &address]);
     let _prometheus = Prometheus(command.current_dir(site.path("")).stderr(Stdio::null()).spawn().expect("started"));
