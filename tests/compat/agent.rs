@@ -149,6 +149,13 @@ fn accepts_the_configuration_files_of_367728cf() {
     assert_eq!(check_samples("367728cf", &secrets, &VARIABLES), 15);
 }
 
+#[test]
+fn accepts_the_configuration_files_of_0702b26b() {
+    let variables =
+        [("KURRENTDB_PASSWORD", "changeit"), ("READ_MODEL_DB", "postgres://tidegate:s3cret@db1.example/orders")];
+    assert_eq!(check_samples("0702b26b", &[("kurrentdb-password", "changeit")], &variables), 12);
+}
+
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
 fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");

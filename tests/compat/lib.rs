@@ -35,6 +35,9 @@ mod aliases;
 #[cfg(test)]
 mod builders;
 #[cfg(test)]
+#[path = "programs/0702b26b/mod.rs"]
+mod commit_0702b26b;
+#[cfg(test)]
 #[path = "programs/367728cf/platform/src/main.rs"]
 mod commit_367728cf;
 #[cfg(test)]

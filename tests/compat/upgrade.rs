@@ -20,6 +20,7 @@ use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 #[path = "../agent/common/http.rs"]
 #[expect(dead_code, reason = "shared with other tests")]
 mod client;
+mod commit_0702b26b;
 mod commit_232e2cba;
 mod commit_367728cf;
 mod commit_85464003;
