@@ -28,6 +28,9 @@ use crate::{TransportError, TransportErrorKind};
 #[doc(hidden)]
 pub const TRY_HTTPS: &str = "; if the port uses TLS, the URL must begin with https://";
 
+/// The ASCII bytes that UTF-16 and quoting add to a PEM file.
+const NOT_IN_PEM: [u8; 3] = [0, b'"', b'\''];
+
 /// A TLS client configuration.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -133,7 +136,12 @@ pub fn failure<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error
 /// Converts a PEM file in UTF-8 or UTF-16 to ASCII, without byte order marks and quotes.
 pub fn plain_pem(file: &[u8]) -> Vec<u8> {
     // PEM is ASCII, so this needs no decoder, and works for a bundle of files with different encodings.
-    file.iter().copied().filter(|byte| !matches!(byte, 0 | b'"' | b'\'' | 0x80..)).collect()
+    file.iter().copied().filter(|byte| byte.is_ascii() && !NOT_IN_PEM.contains(byte)).collect()
+}
+
+/// Returns whether [`plain_pem`] would leave the file as it is.
+fn is_plain_pem(file: &[u8]) -> bool {
+    file.is_ascii() && !NOT_IN_PEM.iter().any(|byte| file.contains(byte))
 }
 
 fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportError> {

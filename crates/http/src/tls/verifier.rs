@@ -52,6 +52,9 @@ pub(super) fn system_authorities() -> Vec<CertificateDer<'static>> {
 fn encoded_authorities() -> Vec<CertificateDer<'static>> {
     let path = std::env::var_os("SSL_CERT_FILE").filter(|path| std::path::Path::new(path).is_file());
     let file = path.and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
+    if super::is_plain_pem(&file) {
+        return Vec::new();
+    }
     let known: Vec<_> = CertificateDer::pem_slice_iter(&file).map_while(Result::ok).collect();
     let pem = super::plain_pem(&file);
     let all = CertificateDer::pem_slice_iter(&pem).map_while(Result::ok);
