@@ -50,6 +50,7 @@ mod rejections;
 mod remote;
 mod rule;
 mod suite;
+mod time;
 
 use std::fmt::{self, Debug};
 use std::rc::Rc;
@@ -65,6 +66,8 @@ pub use self::log::Log;
 pub use self::mock::{Endpoint, HttpMock, Mock, serve};
 #[doc(hidden)]
 pub use self::network::{ClosedPort, assert_faults, assert_unreachable, deliver_until_accepted};
+#[doc(hidden)]
+pub use self::time::{is_idle, pass_time};
 #[doc(hidden)]
 pub use crate::attempts::{Attempts, deliver};
 use crate::conformance::{Report, Shown};

@@ -28,11 +28,15 @@ pub(crate) fn wait_until(what: &str, condition: impl Fn() -> bool) -> impl Futur
     let caller = std::panic::Location::caller();
     async move {
         let began = Instant::now();
-        while !condition() {
+        loop {
+            let checked = Instant::now();
+            if condition() {
+                return Instant::now();
+            }
             assert!(began.elapsed() < TIME_LIMIT, "{caller}: {what}: not within {TIME_LIMIT:?}");
-            sleep(Duration::from_millis(10)).await;
+            // A condition that runs a command must not keep a core busy.
+            sleep((10 * checked.elapsed()).clamp(Duration::from_millis(10), Duration::from_millis(200))).await;
         }
-        Instant::now()
     }
 }
 

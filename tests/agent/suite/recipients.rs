@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use tidegate_harness::extent::{few_or_all, runs_all};
+
 use crate::common::assert_contains;
 use crate::common::http::get;
 use crate::common::site::Site;
@@ -47,7 +49,7 @@ fn no_misspelling_passes_unnoticed() {
     let site = Site::new(THREE_TEAMS);
     let right = table(&site.succeed(&["check"]));
     let mut results: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for word in words(THREE_TEAMS) {
+    for word in words(THREE_TEAMS).into_iter().step_by(few_or_all(5, 1)) {
         let (before, after) = THREE_TEAMS.split_at(word.start + 1);
         let file = format!("{before}q{after}");
         site.write("tidegate.toml", &file);
@@ -68,7 +70,9 @@ fn no_misspelling_passes_unnoticed() {
         r#"labels = { team = "finance", env = "pqroduction" }"#,
         r#"labels = { tqeam = "shop" }"#,
     ];
-    assert_eq!(results["unnoticed"], harmless);
+    let is_tried = |line: &&str| results.values().flatten().any(|tried| tried == line);
+    let expected: Vec<_> = harmless.into_iter().filter(|line| runs_all() || is_tried(line)).collect();
+    assert_eq!(results.remove("unnoticed").unwrap_or_default(), expected);
 }
 
 #[test]

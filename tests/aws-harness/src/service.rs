@@ -14,7 +14,7 @@ use tidegate_router::{Handle, Health, Integration, Router, Subscription};
 use tidegate_sink::Sink;
 use tidegate_store::{MemoryLog, MemoryState, Space, StateStore};
 use tidegate_testkit::ManualClock;
-use tidegate_testkit::acceptance::{HttpMock, SinkTests};
+use tidegate_testkit::acceptance::{HttpMock, SinkTests, is_idle, pass_time};
 use tidegate_testkit::model::{CloudWatchService, LogsService};
 use tidegate_testkit::server::Server;
 use tokio::time::{Instant, sleep};
@@ -185,9 +185,13 @@ impl<M: Mock> Simulation<M> {
         self.handle.snapshot().await.expect("a snapshot").integrations.remove(0).health
     }
 
-    /// Runs until everything is delivered. Returns the calls and the number of dead letters.
+    /// Runs for three hours, in which everything is delivered. Returns the calls and the number of dead letters.
     pub async fn finish(self) -> (M, Vec<Call>, usize) {
-        sleep(Duration::from_hours(3)).await;
+        let end = Instant::now() + Duration::from_hours(3);
+        while Instant::now() < end && !is_idle(&self.handle.snapshot().await.expect("a snapshot")) {
+            sleep(Duration::from_mins(1)).await;
+        }
+        pass_time(end.saturating_duration_since(Instant::now()), Duration::from_mins(5)).await;
         self.handle.stop();
         self.running.await.expect("no panic");
         assert_eq!(self.mock.violations(), [""; 0]);

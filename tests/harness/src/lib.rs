@@ -4,6 +4,7 @@
 
 pub mod chat;
 pub mod delivery;
+pub mod extent;
 pub mod golden;
 pub mod manual;
 pub mod pager;

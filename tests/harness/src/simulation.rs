@@ -21,12 +21,12 @@ pub mod stores;
 pub mod truth;
 pub mod world;
 
-/// Defines the tests of the simulation. `$world` creates the world of a seed, `$seeds` is the number of schedules unless
-/// `TIDEGATE_SEEDS` is set, and a short schedule crashes at every `$step`-th await.
+/// Defines the tests of the simulation. `$world` creates the world of a seed. In `.ci/run`, `$seeds` is the number of
+/// schedules, and a short schedule crashes at every `$step`-th await.
 #[macro_export]
 macro_rules! simulation_tests {
     ($world:path, seeds: $seeds:literal, crash_step: $step:literal) => {
-        mod seeds {
+        mod fault_simulation {
             use $crate::simulation::crash_everywhere::crash_everywhere;
             use $crate::simulation::schedule::{simulate_in, trace_in};
             use $crate::simulation::seeds::{Seeds, assert_repeatable};
@@ -55,7 +55,7 @@ macro_rules! simulation_tests {
 
             #[test]
             fn the_promises_hold_after_a_crash_at_any_point() {
-                crash_everywhere($world, $step);
+                crash_everywhere($world, $crate::extent::few_or_all(30, $step));
             }
 
             #[test]

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, skip, wait};
 
 pub(crate) fn with_settings(name: &str, sink: &MockSink, settings: RouteSettings) -> Integration {
     Integration::new(
@@ -67,7 +67,7 @@ async fn acknowledgement_stops_reminders_through_a_crash_until_it_is_taken_back(
         };
         let router = run(builder()).await;
         submit(&router, &[&lasting(&world, "a")]).await;
-        wait(660).await;
+        skip(660).await;
         let episode = last(&chat).episode;
         acknowledge(&world, &router, episode).await;
         acknowledge(&world, &router, episode).await;
@@ -79,7 +79,7 @@ async fn acknowledgement_stops_reminders_through_a_crash_until_it_is_taken_back(
         assert!(authors(&router).await.iter().all(Option::is_none));
         wait(360).await;
         acknowledge(&world, &router, episode).await;
-        wait(3_600).await;
+        skip(3_600).await;
         let expected = ["0 open", "10 reminder", "11 open anna", "15 reminder", "21 open anna"];
         assert_eq!(timeline(&chat, start), expected);
         assert_eq!(timeline(&mail, start), expected);
@@ -94,7 +94,7 @@ async fn acknowledgement_survives_an_update_but_no_rise_and_no_close() {
     let router = run(world.router().with_integration(integration("chat", &chat))).await;
     let level = async |value| {
         router.publish(world.level("a", value)).await;
-        wait(700).await;
+        skip(700).await;
         last(&chat)
     };
     let episode = level(0.85).await.episode;
@@ -121,7 +121,7 @@ async fn acknowledgement_expires_after_a_restart() {
     router.handle.acknowledge(last(&chat).episode, given).await.expect("saved");
     router.stop().await;
     let _router = run(builder()).await;
-    wait(2_200).await;
+    skip(2_200).await;
     assert_eq!(timeline(&chat, start), ["0 open", "0 open anna", "25 reminder", "35 reminder"]);
 }
 
@@ -157,9 +157,9 @@ async fn new_member_of_an_acknowledged_group_notifies_and_is_reminded_of() {
     let third = lasting(&world, "c");
     submit(&router, &[&third]).await;
     assert_eq!(authors(&router).await.iter().flatten().count(), 2);
-    wait(660).await;
+    skip(660).await;
     submit(&router, &[&ending(&world, &third, 0)]).await;
-    wait(3_600).await;
+    skip(3_600).await;
     assert_eq!(timeline(&chat, start), ["0 open", "0 open anna", "1 new_alert", "11 reminder", "12 open anna"]);
 }
 
@@ -222,7 +222,7 @@ async fn rejected_acknowledgement_is_not_repeated_for_ever() {
         router.publish(world.notification("n", 0)).await;
         wait(1).await;
         let calls = chat.calls().len();
-        wait(3_600).await;
+        skip(3_600).await;
         assert_eq!(chat.calls().len(), calls);
     }
 }
@@ -249,7 +249,7 @@ async fn acknowledgement_that_cannot_be_saved_is_refused_and_never_sent() {
         }
         world.state.unblock();
         world.state.fail_saves(false);
-        wait(3_600).await;
+        skip(3_600).await;
         assert!(timeline(&chat, Instant::now()).iter().all(|line| !line.ends_with("ben")));
         router.crash().await;
         assert_eq!(authors(&run(world.router()).await).await, [Some("anna".to_owned()), None]);
@@ -274,7 +274,7 @@ async fn a_pager_pages_again_if_the_receipt_of_an_ended_acknowledgement_was_lost
         wait(120).await;
         pager.next([Response::Fail(SinkErrorKind::Unavailable)]);
         let _router = run(builder()).await;
-        wait(600).await;
+        skip(600).await;
         assert_eq!(timeline(&pager, start), ["0 open", "3 acknowledgement_ended"]);
     }
 }
@@ -292,7 +292,7 @@ async fn rejected_acknowledgement_is_sent_once_more_after_a_restart() {
         router.stop().await;
 
         let _router = run(builder()).await;
-        wait(3_600).await;
+        skip(3_600).await;
         assert_eq!(timeline(&chat, start), ["0 open", "1 open anna"]);
     }
 }

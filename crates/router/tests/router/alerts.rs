@@ -6,7 +6,7 @@ use tidegate_router::{Alert, AlertSettings, InhibitRule, Integration, Matchers, 
 use tidegate_sink::SinkErrorKind;
 
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, skip, wait};
 
 /// Returns an alert that begins now, with labels such as `team=db`.
 pub(crate) fn alert(world: &World, name: &str, node: &str, labels: &str) -> Alert {
@@ -58,7 +58,7 @@ async fn repeated_alert_opens_once_and_closes_once_through_crashes() {
     assert_eq!(sink.accepted()[2..], ["Down a open"], "the old end does not close it");
     submit(&router, &[&ending(&world, &again, 0)]).await;
     assert_eq!(sink.accepted()[3..], ["Down a closed"], "it is not held open as unstable");
-    wait(3_601).await;
+    skip(3_601).await;
     submit(&router, &[&resolved]).await;
     assert_eq!((sink.accepted().len(), world.records(tidegate_store::Space::Catalog)), (4, vec![]));
 }

@@ -4,7 +4,7 @@ use tidegate_event::Event;
 use tidegate_router::{Integration, Policy};
 
 use crate::mock_sink::MockSink;
-use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, skip, wait};
 
 const NODES: usize = 30;
 
@@ -38,7 +38,7 @@ async fn many_issues_are_ten_messages_and_a_digest_that_closes_last() {
     assert_eq!(all.accepted().len(), NODES, "all issues, but not the digest of another integration");
 
     publish(&router, &world, 20..NODES, 0.1).await;
-    wait(400).await;
+    skip(400).await;
     assert_eq!(digest().await.summary, "10 more issues are open");
     router.crash().await;
 
@@ -46,7 +46,7 @@ async fn many_issues_are_ten_messages_and_a_digest_that_closes_last() {
     wait(5).await;
     assert!(ops.accepted().iter().skip(11).all(|event| event.starts_with("issue-digest")), "{:?}", ops.accepted());
     publish(&router, &world, 0..20, 0.1).await;
-    wait(400).await;
+    skip(400).await;
     let closed = ops.accepted().iter().filter(|event| event.ends_with("closed")).count();
     assert_eq!(closed, 11, "{:?}", ops.accepted());
     assert!(router.handle.snapshot().await.expect("the router runs").issues.is_empty());

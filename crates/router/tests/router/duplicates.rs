@@ -6,7 +6,7 @@ use tidegate_event::{IssueKey, Severity};
 use tidegate_router::{Mute, MuteMatcher};
 
 use crate::mock_sink::MockSink;
-use crate::world::{Running, World, integration, resource, run, wait};
+use crate::world::{Running, World, integration, resource, run, skip, wait};
 
 const FORECAST: &str = "disk-full-soon";
 const USAGE: &str = "disk-usage";
@@ -54,7 +54,7 @@ async fn second_issue_is_sent_whenever_the_first_does_not_cover_it() {
             router.handle.mute(mute).await.expect("valid");
         }
         raise(&router, USAGE, Severity::Warning).await;
-        wait(if reason == "much later" { 4 * 3_600 } else { 0 }).await;
+        skip(if reason == "much later" { 4 * 3_600 } else { 0 }).await;
         raise(&router, FORECAST, Severity::Warning).await;
         match reason {
             "more severe" => raise(&router, FORECAST, Severity::Critical).await,
@@ -77,7 +77,7 @@ async fn node_that_fails_again_notifies_again() {
             raise(&router, "node-fatal", Severity::Critical).await;
             clear(&router, "node-fatal").await;
         }
-        wait(minutes * 60).await;
+        skip(minutes * 60).await;
         raise(&router, "cluster-consensus", Severity::Error).await;
         assert_eq!(
             ops.accepted().contains(&"cluster-consensus a open".to_owned()),
@@ -95,11 +95,11 @@ async fn restarts_are_reported_only_if_they_continue_after_the_first_alert() {
         raise(&router, "cluster-consensus", Severity::Error).await;
         raise(&router, "node-restarting", Severity::Error).await;
         clear(&router, "cluster-consensus").await;
-        wait(15 * 60).await;
+        skip(15 * 60).await;
         if !continues {
             clear(&router, "node-restarting").await;
         }
-        wait(60).await;
+        skip(60).await;
         let expected: &[&str] = if continues { &["node-restarting a open"] } else { &[] };
         assert_eq!(ops.accepted()[2..], *expected);
     }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
 use crate::alerts::{ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, resource, run, wait};
+use crate::world::{Running, World, resource, run, skip, wait};
 
 /// A chat at once, a pager after 15 minutes, and a phone after 30.
 struct Chain {
@@ -64,10 +64,10 @@ async fn alert_that_ends_with_a_sentence_of_tidegate_escalates_and_stays_open() 
         quoting.annotations = [("description", description)].into_iter().collect();
         let router = run(chain.router()).await;
         submit(&router, &[&quoting]).await;
-        wait(1_200).await;
+        skip(1_200).await;
         router.crash().await;
         let _router = run(chain.router()).await;
-        wait(1_200).await;
+        skip(1_200).await;
         assert_eq!(chain.timeline(&chain.chat), ["0 open"]);
         assert_eq!(chain.timeline(&chain.pager), ["15 open"]);
         assert_eq!(chain.timeline(&chain.phone), ["30 open"]);
@@ -82,12 +82,12 @@ async fn restarts_neither_repeat_nor_postpone_a_step_and_an_acknowledgement_stop
         let mut router = run(chain.router()).await;
         submit(&router, &[&down]).await;
         for _ in 0..2 {
-            wait(600).await;
+            skip(600).await;
             router.crash().await;
             router = run(chain.router()).await;
         }
         acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
-        wait(1_200).await;
+        skip(1_200).await;
         submit(&router, &[&ending(&chain.world, &down, 0)]).await;
         assert_eq!(chain.timeline(&chain.pager)[..2], ["15 open", "20 open anna"]);
         assert!(last(&chain.pager).is_closed() && chain.pager.calls().len() == 3);
@@ -102,9 +102,9 @@ async fn end_of_an_acknowledgement_escalates_at_once() {
         let router = run(chain.router()).await;
         submit(&router, &[&lasting(&chain.world, "a")]).await;
         acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
-        wait(1_200).await;
+        skip(1_200).await;
         router.handle.unacknowledge(last(&chain.chat).episode, "anna").await.expect("saved");
-        wait(1_200).await;
+        skip(1_200).await;
         assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
         assert_eq!(chain.timeline(&chain.phone), ["30 open"]);
     }
@@ -125,10 +125,10 @@ async fn snapshot_explains_the_hold_and_a_rise_restarts_the_time() {
     assert_hold(Some(Hold::Escalation(due))).await;
     acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
     assert_hold(Some(Hold::Acknowledged)).await;
-    wait(1_200).await;
+    skip(1_200).await;
     router.publish(chain.world.level("a", 0.99)).await;
     assert_hold(Some(Hold::Escalation(chain.world.now() + TimeDelta::minutes(15)))).await;
-    wait(901).await;
+    skip(901).await;
     assert_hold(None).await;
     assert_eq!(chain.timeline(&chain.pager), ["35 open"]);
 }
@@ -143,11 +143,11 @@ async fn muted_issue_escalates_after_its_mute_unless_it_is_acknowledged() {
             let now = chain.world.now();
             let mute = Mute::new("m", MuteMatcher::new().with_integration("pager"), now, now + TimeDelta::minutes(20));
             router.handle.mute(mute).await.expect("saved");
-            wait(1_000).await;
+            skip(1_000).await;
             if acknowledges {
                 acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
             }
-            wait(600).await;
+            skip(600).await;
             assert_eq!(chain.timeline(&chain.pager), expected);
         }
     }
@@ -170,7 +170,7 @@ async fn only_the_step_after_a_failing_one_does_not_wait() {
             let router = run(chain.router()).await;
             wait(5).await;
             submit(&router, &[&lasting(&chain.world, "a")]).await;
-            wait(1_810).await;
+            skip(1_810).await;
             // The issue about the failing integration follows.
             assert_eq!(chain.timeline(&chain.pager).first().map(String::as_str), pager.first().copied());
             assert_eq!(chain.timeline(&chain.phone)[0], phone, "{failing:?}");
@@ -185,10 +185,10 @@ async fn neither_a_retry_nor_a_failure_after_the_delivery_escalates() {
         chain.chat.next([Response::Fail(SinkErrorKind::Unavailable)]);
         let router = run(chain.router()).await;
         submit(&router, &[&lasting(&chain.world, "a")]).await;
-        wait(60).await;
+        skip(60).await;
         chain.chat.always(Response::Fail(SinkErrorKind::Unavailable));
         router.publish(chain.world.level("b", 0.9)).await;
-        wait(120).await;
+        skip(120).await;
         assert_eq!(chain.pager.calls().len(), 1);
         assert_eq!(last(&chain.pager).summary, "The level is high");
     }
@@ -200,9 +200,9 @@ async fn issue_escalates_while_the_store_fails() {
         let chain = Chain::new(settings);
         let router = run(chain.router()).await;
         submit(&router, &[&lasting(&chain.world, "a")]).await;
-        wait(600).await;
+        skip(600).await;
         chain.world.state.fail_saves(true);
-        wait(360).await;
+        skip(360).await;
         assert_eq!(chain.timeline(&chain.pager), ["15 open"]);
     }
 }
@@ -214,10 +214,10 @@ async fn issue_that_returns_continues_an_escalated_alert() {
         let router = run(chain.router()).await;
         let first = lasting(&chain.world, "a");
         submit(&router, &[&first]).await;
-        wait(1_000).await;
+        skip(1_000).await;
         submit(&router, &[&ending(&chain.world, &first, 0)]).await;
         submit(&router, &[&lasting(&chain.world, "a")]).await;
-        wait(600).await;
+        skip(600).await;
         assert!(chain.pager.accepted().iter().all(|event| event.ends_with("open")), "{:?}", chain.pager.accepted());
     }
 }
@@ -227,12 +227,12 @@ async fn reload_applies_a_new_time_to_open_issues() {
     let chain = Chain::new(RouteSettings::new());
     let router = run(chain.router()).await;
     submit(&router, &[&lasting(&chain.world, "a")]).await;
-    wait(300).await;
+    skip(300).await;
     for (name, sink, minutes) in [("pager", &chain.pager, 20), ("phone", &chain.phone, 1)] {
         let settings = RouteSettings::new().with_escalate_after(Duration::from_mins(minutes));
         router.handle.replace(with_settings(name, sink, settings)).await.expect("an integration");
     }
-    wait(1_800).await;
+    skip(1_800).await;
     assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
     assert_eq!(chain.timeline(&chain.phone), ["5 open"]);
 }
@@ -252,11 +252,11 @@ async fn duplicate_escalates_only_once_no_acknowledged_issue_covers_it() {
         raise(&router, &usage, Severity::Warning).await;
         let episode = last(&chain.chat).episode;
         acknowledge(&chain.world, &router, episode).await;
-        wait(960).await;
+        skip(960).await;
         router.crash().await;
         let router = run(chain.router()).await;
         router.handle.retell("pager").await.expect("an integration");
-        wait(60).await;
+        skip(60).await;
         assert_eq!(chain.pager.accepted(), [""; 0]);
         let snapshot = router.handle.snapshot().await.expect("the router runs");
         let hold = snapshot.holds(chain.world.now()).reason(&snapshot.issues[1], "pager").map(|hold| hold.to_string());
@@ -279,7 +279,7 @@ async fn issue_about_a_failing_step_does_not_wait_for_that_step() {
     chain.chat.always(Response::Fail(SinkErrorKind::Unauthorized));
     let router = run(chain.router()).await;
     router.publish(chain.world.notification("n", 0)).await;
-    wait(600).await;
+    skip(600).await;
     assert_eq!(chain.pager.accepted(), ["n 0", "sink-unavailable chat open"]);
     assert_eq!(chain.phone.accepted(), ["n 0"]);
 }
@@ -291,7 +291,7 @@ async fn integration_without_issues_is_no_step() {
     let archive = Integration::new("archive", archive, Subscription::new([EventKind::Notification]));
     let router = run(chain.router().with_integration(archive)).await;
     router.publish(chain.world.notification("n", 0)).await;
-    wait(600).await;
+    skip(600).await;
     assert_eq!(chain.chat.accepted(), ["n 0", "sink-unavailable archive open"]);
     assert_eq!(chain.pager.accepted(), ["n 0"]);
 }
@@ -319,17 +319,17 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
                 let alert = lasting(&chain.world, "a");
                 submit(&router, &[&alert]).await;
                 router = interrupt(router).await;
-                wait(300).await;
+                skip(300).await;
                 if episode == 1 {
                     assert_escalates_at(&chain, &router, due).await;
                 }
                 submit(&router, &[&ending(&chain.world, &alert, 0)]).await;
                 router = interrupt(router).await;
-                wait(60).await;
+                skip(60).await;
             }
             assert_eq!(chain.timeline(&chain.pager)[0], "17 open", "{interruption}");
             assert_eq!(chain.timeline(&chain.phone)[0], "35 open", "{interruption}");
-            wait(3_600).await;
+            skip(3_600).await;
             assert!(!chain.world.records(Space::Catalog).iter().any(|name| name.starts_with("flapping/")));
         }
     }
@@ -356,14 +356,14 @@ async fn unacknowledged_time_adds_up_over_the_episodes_of_an_hour() {
             let first = lasting(&chain.world, "a");
             submit(&router, &[&first]).await;
             if let Some(minutes) = acknowledged_after {
-                wait(minutes * 60).await;
+                skip(minutes * 60).await;
                 acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
             }
-            wait(600 - acknowledged_after.unwrap_or(0) * 60).await;
+            skip(600 - acknowledged_after.unwrap_or(0) * 60).await;
             submit(&router, &[&ending(&chain.world, &first, 0)]).await;
-            wait(gap * 60).await;
+            skip(gap * 60).await;
             submit(&router, &[&lasting(&chain.world, "a")]).await;
-            wait(960).await;
+            skip(960).await;
             assert_eq!(chain.timeline(&chain.pager), [expected]);
         }
     }
@@ -379,7 +379,7 @@ async fn replay_repeats_the_close_of_an_escalated_issue() {
         }
         let router = run(chain.router()).await;
         router.publish(chain.world.level("a", 0.9)).await;
-        wait(if is_early { 60 } else { 960 }).await;
+        skip(if is_early { 60 } else { 960 }).await;
         if !is_early {
             acknowledge(&chain.world, &router, last(&chain.pager).episode).await;
         }
@@ -401,11 +401,11 @@ async fn acknowledgement_expires_only_when_a_problem_that_has_ended_returns() {
     // The second episode is unstable, so it stays open for 15 minutes after its problem.
     for value in [0.9, 0.1, 0.9] {
         router.publish(world.level("a", value)).await;
-        wait(60).await;
+        skip(60).await;
     }
     acknowledge(&world, &router, last(&pager).episode).await;
     router.publish(world.level("a", 0.1)).await;
-    wait(720).await;
+    skip(720).await;
     assert!(last(&pager).acknowledgement().is_some(), "{:?}", timeline(&pager, start));
     router.publish(world.level("a", 0.9)).await;
     wait(2).await;
@@ -419,7 +419,7 @@ async fn digest_of_escalated_issues_does_not_wait_again() {
     let router =
         run(world.router().with_integration(late.with_policy(Policy::new().with_new_issues_per_minute(1)))).await;
     router.handle.publish(["a", "b", "c"].map(|node| world.level(node, 0.9))).await.expect("the router runs");
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!(timeline(&pager, start), ["15 open", "15 open"]);
     assert_eq!(last(&pager).summary, "2 more issues are open");
 }
@@ -431,7 +431,7 @@ async fn problem_that_has_ended_neither_escalates_nor_reminds_until_it_returns()
     // The second episode is unstable, so it stays open for 15 minutes after its problem.
     for (value, minutes) in [(0.9, 1), (0.1, 1), (0.9, 10), (0.1, 10), (0.9, 1)] {
         router.publish(chain.world.level("a", value)).await;
-        wait(minutes * 60).await;
+        skip(minutes * 60).await;
     }
     assert_eq!(chain.timeline(&chain.chat), ["0 open", "1 closed", "2 open", "12 open", "22 reminder"]);
     assert_eq!(chain.timeline(&chain.pager), ["22 open"]);

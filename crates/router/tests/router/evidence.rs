@@ -5,7 +5,7 @@ use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate_event::{Event, IssueKey, LogLevel, LogRecord, Resource, Severity, Signal};
 
 use crate::feed::Feed;
-use crate::world::{Running, World, resource, run, wait};
+use crate::world::{Running, World, resource, run, skip, wait};
 
 /// Logs an error, and then the many different lines of a start.
 async fn crash(world: &World, router: &Running, error: &str) {
@@ -37,7 +37,7 @@ async fn errors_of_the_whole_issue_outlast_ordinary_lines_and_reloads() {
     crash(&world, &router, "error: out of memory").await;
     let router = reload(&world, router).await;
     router.publish(world.level("a", 0.9)).await;
-    wait(600).await;
+    skip(600).await;
     let router = reload(&world, router).await;
     crash(&world, &router, "error: short read").await;
     let lines = saved_lines(&router).await;

@@ -9,7 +9,7 @@ use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 
 use crate::alerts::{last, matchers};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, run, wait};
+use crate::world::{World, integration, issues_and_notifications, run, skip, wait};
 
 fn pager(key: &str) -> MockSink {
     MockSink::with(
@@ -74,7 +74,7 @@ async fn another_severity_alone_moves_no_alert() {
         let by_severity = integration("ops", &sink).with_addresses(|issue: &IssueEvent| issue.severity.to_string());
         let router = run(world.router().with_steady_issues(false).with_integration(by_severity)).await;
         router.publish(world.level("a", level)).await;
-        wait(400).await;
+        skip(400).await;
         router.stop().await;
     }
     assert_eq!(requests(&sink), [(false, false), (false, true), (false, true), (false, true)]);
@@ -134,7 +134,7 @@ async fn new_step_has_its_own_delay_and_postpones_no_other() {
         |name, sink: &MockSink| Integration::new(name, sink.clone(), after_ten_minutes(issues_and_notifications()));
     let router = run(world.router().with_integration(step("old", &old))).await;
     router.publish(world.level("a", 0.9)).await;
-    wait(400).await;
+    skip(400).await;
     router.stop().await;
     for expected in [(1, 0), (1, 1)] {
         let router =
@@ -177,7 +177,7 @@ async fn responder_that_stays_does_not_wait_for_the_escalation_again() {
         let step = Integration::new("ops", sink.clone(), after_ten_minutes(issues_and_notifications()));
         let router = run(world.router().with_integration(step.clone().with_addresses(|_| "a".to_owned()))).await;
         router.publish(world.level("a", 0.9)).await;
-        wait(610).await;
+        skip(610).await;
         router.handle.replace(step.with_addresses(|_| responders.to_owned())).await.expect("valid");
         wait(2).await;
         assert_eq!(sink.calls().len(), count, "{responders}");
@@ -209,11 +209,11 @@ async fn member_of_a_mixed_group_moves_when_the_others_have_ended() {
     let router = run(world.router().with_integration(chat.clone().with_addresses(|_| "a".to_owned()))).await;
     router.publish(world.level("a", 0.9)).await;
     router.publish(world.level("b", 0.9)).await;
-    wait(600).await;
+    skip(600).await;
     let first = last(&sink).episode;
     let by_node = |issue: &IssueEvent| issue.key.resource().node.as_deref().unwrap_or_default().to_owned();
     router.handle.replace(chat.with_addresses(by_node)).await.expect("valid");
-    wait(600).await;
+    skip(600).await;
     assert_eq!(last(&sink).episode, first);
     router.publish(world.level("a", 0.1)).await;
     wait(60).await;

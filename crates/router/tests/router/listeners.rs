@@ -17,7 +17,7 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use crate::acknowledgements::lasting;
 use crate::alerts::{alert, last, submit};
 use crate::mock_sink::MockSink;
-use crate::world::{Running, World, integration, issues_and_notifications, run, settle, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, settle, skip, wait};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Mode {
@@ -332,7 +332,7 @@ async fn a_mute_until_resolved_outlasts_a_restart_but_not_its_episode() {
     wait(1).await;
     let episode = ops.episode();
     assert_eq!(ops.click(episode, ResponseAction::Mute(Duration::from_hours(1))).await, saved("Muted for 1 h."));
-    wait(3_590).await;
+    skip(3_590).await;
     assert_eq!(ops.sink.accepted().len(), 1);
     wait(20).await;
     assert_eq!(ops.sink.accepted().len(), 2, "the reminders resume");
@@ -340,7 +340,7 @@ async fn a_mute_until_resolved_outlasts_a_restart_but_not_its_episode() {
     assert_eq!(ops.click(episode, ResponseAction::MuteUntilResolved).await, saved("Muted until it is resolved."));
     router.crash().await;
     let router = run(builder()).await;
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!(mutes(&router).await, ["one episode of level on node a of cluster orders until resolved, by anna"]);
     router.handle.publish([world.level("a", 0.1), world.level("a", 0.9)]).await.expect("the router runs");
     wait(3).await;

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
 use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
 fn after(minutes: u64) -> RouteSettings {
     RouteSettings::new().with_escalate_after(Duration::from_mins(minutes))
@@ -58,7 +58,7 @@ async fn rises_of_members_share_one_message_a_minute_also_after_a_restart() {
     }
     router.crash().await;
     let _router = run(builder()).await;
-    wait(600).await;
+    skip(600).await;
     assert_eq!(timeline(&chat, start), ["0 open", "0 open", "1 higher_severity"]);
 }
 
@@ -110,7 +110,7 @@ async fn rejected_note_about_a_mute_loses_no_rise() {
     mute(&world, &router, MuteMatcher::new().with_kind("full"), 10).await;
     router.publish(world.notification("n", 0)).await;
     raise(&router, "a", Severity::Critical).await;
-    wait(700).await;
+    skip(700).await;
     assert_eq!((chat.accepted().len(), last(&chat).severity), (3, Severity::Critical));
 }
 
@@ -165,9 +165,9 @@ async fn rise_that_brings_in_the_pager_restarts_the_chain() {
     let router =
         run(world.router().with_integration(critical).with_integration(later.with_subscription(subscription))).await;
     raise(&router, "a", Severity::Warning).await;
-    wait(3_600).await;
+    skip(3_600).await;
     raise(&router, "a", Severity::Critical).await;
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!((timeline(&pager, start), timeline(&manager, start)), (vec!["60 open".into()], vec!["75 open".into()]));
 }
 
@@ -204,12 +204,12 @@ async fn episode_that_closes_below_the_severity_of_the_later_step_counts() {
         let router = run(world.router().with_integration(later.with_subscription(subscription))).await;
         raise(&router, "a", first).await;
         raise(&router, "a", Severity::Warning).await;
-        wait(660).await;
+        skip(660).await;
         raise(&router, "a", Severity::Warning).await;
         clear(&router, "a").await;
         wait(300).await;
         raise(&router, "a", Severity::Critical).await;
-        wait(1_000).await;
+        skip(1_000).await;
         assert_eq!(timeline(&pager, start), ["20 open"], "{first}");
     }
 }
@@ -233,7 +233,7 @@ async fn record_of_a_flapping_issue_from_an_earlier_version_continues_its_escala
     world.state.save(&[Change::put(Space::Catalog, format!("flapping/{}", key.id()), record)]).await.expect("saved");
     let router = run(world.router().with_integration(with_settings("pager", &pager, after(15)))).await;
     raise(&router, "a", Severity::Critical).await;
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!(timeline(&pager, start), ["5 open"]);
 }
 
@@ -333,7 +333,7 @@ async fn group_has_the_current_remedy_for_lost_events() {
     for remedy in ["Stop a.", "Restore a backup."] {
         let details = IssueDetails::new(Severity::Critical, "Lost").with_remedy(remedy);
         router.handle.raise(IssueKey::new("events-lost", resource("b")), details).await.expect("valid");
-        wait(1_800).await;
+        skip(1_800).await;
         assert_eq!(&*last(&chat).remedy, remedy);
     }
 }

@@ -9,7 +9,7 @@ use tidegate_sink::{Keeps, Profile, Rate};
 
 use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, run, wait};
+use crate::world::{World, integration, issues_and_notifications, run, skip, wait};
 
 pub(crate) fn routed(name: &str, sink: &MockSink, routes: impl IntoIterator<Item = Route>) -> Integration {
     let subscription = routes.into_iter().fold(issues_and_notifications(), tidegate_router::Subscription::with_route);
@@ -158,7 +158,7 @@ async fn changing_value_is_no_message_for_a_service_that_cannot_edit_but_a_remin
         for minute in 0..70 {
             full.annotations = Labels::from_iter([("summary", format!("{minute} %"))]);
             submit(&router, &[&full]).await;
-            wait(59).await;
+            skip(59).await;
         }
         let reminder = last(&chat);
         assert_eq!((chat.calls().len(), reminder.notice()), (2, Some(Notice::Reminder)));
@@ -179,7 +179,7 @@ async fn without_send_resolved_a_close_is_only_an_edit() {
         let watchdog = alert(&world, "Watchdog", "a", "");
         submit(&router, &[&watchdog]).await;
         submit(&router, &[&ending(&world, &watchdog, 0)]).await;
-        wait(600).await;
+        skip(600).await;
         assert_eq!(episodes(&sink), expected);
     }
 }
@@ -209,7 +209,7 @@ async fn alert_that_returns_in_time_stays_in_its_episode() {
         submit(&router, &[&ending(&world, &full, 0)]).await;
         wait(30).await;
     }
-    wait(600).await;
+    skip(600).await;
     assert_eq!(episodes(&hook), (0, 1));
     let sequences: Vec<u32> = hook.calls().iter().filter_map(|call| sequence(&call.batch[0].event)).collect();
     assert!(sequences.is_sorted_by(|earlier, later| earlier < later), "{sequences:?}");
@@ -301,7 +301,7 @@ async fn alert_does_not_wait_for_a_clock_that_was_set_back() {
         let (world, chat) = (World::new(), MockSink::new("chat"));
         let route = Route::default().with_settings(settings.with_group_wait(Duration::from_secs(30)));
         let start = |world: &World| run(world.router().with_integration(routed("chat", &chat, [route.clone()])));
-        wait(3_600).await;
+        skip(3_600).await;
         let router = start(&world).await;
         submit(&router, &[&alert(&world, "Down", "a", "")]).await;
         router.crash().await;

@@ -8,7 +8,7 @@ use tidegate_event::{Sample, Signal};
 use tidegate_store::Space;
 use tidegate_testkit::acceptance::Log;
 
-use crate::world::{Running, World, resource, run, wait};
+use crate::world::{Running, World, resource, run, skip, wait};
 
 async fn start(world: &World, limit: f64) -> Running {
     let open = Rule::consistently(limit, Duration::from_mins(1));
@@ -31,7 +31,7 @@ async fn time_above_the_limit_survives_a_stop_but_the_pause_does_not_count() {
     let router = start(&world, 100.0).await;
     assert!(!measure(&world, &router, 4).await);
     router.stop().await;
-    wait(600).await;
+    skip(600).await;
     let router = start(&world.other_machine(), 100.0).await;
     assert!(!measure(&world, &router, 2).await);
     assert!(measure(&world, &router, 2).await);

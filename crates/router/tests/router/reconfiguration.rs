@@ -7,7 +7,7 @@ use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, resource, run, wait};
+use crate::world::{World, integration, issues_and_notifications, resource, run, skip, wait};
 
 fn orders() -> Resource {
     Resource::new().with_cluster("orders")
@@ -32,7 +32,7 @@ async fn source_keeps_its_cursor_and_issues_until_it_is_removed() {
     router.crash().await;
 
     let router = run(world.router()).await;
-    wait(600).await;
+    skip(600).await;
     router.handle.add_source(feed.clone(), ["a", "b"].map(resource)).await.expect("new");
     wait(5).await;
     assert_eq!(router.open().await.len(), 2);
@@ -59,7 +59,7 @@ async fn issues_of_a_source_that_does_not_return_close_when_the_wait_ends() {
         if is_explicit {
             router.handle.finish_restore().await.expect("the router runs");
         } else {
-            wait(3_602).await;
+            skip(3_602).await;
         }
         assert_eq!(router.open().await, [""; 0]);
     }

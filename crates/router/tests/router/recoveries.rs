@@ -8,7 +8,7 @@ use tidegate_router::{Policy, RouteSettings, RouterBuilder};
 use crate::acknowledgements::with_settings;
 use crate::alerts::{alert, last, submit};
 use crate::mock_sink::MockSink;
-use crate::world::{LEVEL, Running, World, integration, run, wait};
+use crate::world::{LEVEL, Running, World, integration, run, skip, wait};
 
 fn builder(world: &World, sink: &MockSink) -> RouterBuilder {
     let detector = Threshold::builder("core-load", Measure::value(LEVEL, "1"), Rule::at_once(2.0));
@@ -45,7 +45,7 @@ async fn missing_data_after_a_recovery_pages_nobody() {
     let later = RouteSettings::new().with_escalate_after(Duration::from_secs(25));
     let router = run(builder(&world, &chat).with_integration(with_settings("pager", &pager, later))).await;
     measure(&world, &router, &[3.0, 1.0]).await;
-    wait(900).await;
+    skip(900).await;
     assert!(last(&chat).stale && !last(&chat).is_recovered());
     assert_eq!(pager.accepted(), [""; 0]);
     measure(&world, &router, &[3.0; 4]).await;

@@ -8,7 +8,7 @@ use tidegate_store::Space;
 
 use crate::alerts::{alert, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
 async fn start() -> (World, MockSink, Running) {
     let (world, sink) = (World::new(), MockSink::new("ops"));
@@ -67,7 +67,7 @@ async fn an_invalid_event_delays_nothing_and_becomes_a_dead_letter() {
     wait(1).await;
     assert_eq!((sink.accepted(), letters(&world)), (vec!["good 0".to_owned()], 1));
     let calls = sink.calls().len();
-    wait(600).await;
+    skip(600).await;
     assert_eq!((is_reported(&router).await, sink.calls().len()), (false, calls));
     assert_eq!(router.handle.snapshot().await.expect("it runs").integrations[0].rejected, 1);
 }
@@ -181,7 +181,7 @@ async fn a_large_backlog_of_old_invalid_lines_does_not_block_new_ones() {
     let good = publish(&world, &router, 1, 0, |_| false).await;
     wait(120).await;
     assert_eq!(sink.accepted(), good);
-    wait(1_000).await;
+    skip(1_000).await;
     assert!(!is_reported(&router).await);
 }
 

@@ -6,7 +6,7 @@ use tidegate_sink::SinkErrorKind;
 use tidegate_store::Space;
 
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, run, settle, wait};
+use crate::world::{World, integration, issues_and_notifications, run, settle, skip, wait};
 
 #[tokio::test(start_paused = true)]
 async fn a_replacement_with_the_same_destination_keeps_position_and_receipts() {
@@ -85,7 +85,7 @@ async fn a_new_destination_receives_the_waiting_close_before_the_next_episode() 
     assert_eq!(new.accepted(), ["level a closed", "level a open"]);
     router.publish(world.level("a", 0.1)).await;
     // An issue that opened twice closes later.
-    wait(16 * 60).await;
+    skip(16 * 60).await;
     assert_eq!(new.accepted().last().map(String::as_str), Some("level a closed"));
 }
 

@@ -9,7 +9,7 @@ use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::paging::mute;
 use crate::stores::summary;
-use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, skip, wait};
 
 fn sorted(mut events: Vec<String>) -> Vec<String> {
     events.sort();
@@ -47,15 +47,15 @@ async fn a_replay_sends_the_current_state_of_issues_and_notifications() {
     let router = run(builder()).await;
     router.publish(world.level("old", 0.9)).await;
     router.publish(world.notification("old", 0)).await;
-    wait(600).await;
+    skip(600).await;
     let since = world.now();
     router.publish(world.level("open", 0.9)).await;
     router.publish(world.level("closed", 0.9)).await;
     router.publish(world.notification("n", 0)).await;
-    wait(600).await;
+    skip(600).await;
     router.publish(world.level("closed", 0.1)).await;
     router.publish(world.notification("n", 1)).await;
-    wait(600).await;
+    skip(600).await;
     let before = sink.calls().len();
     request_replay(&world, since, 1).await;
     wait(60).await;
@@ -126,7 +126,7 @@ async fn a_replay_continues_after_a_crash_with_the_same_ids() {
         router.publish(world.level("a", 0.9)).await;
         router.publish(world.notification("n", 0)).await;
         router.publish(world.line("1")).await;
-        wait(60).await;
+        skip(60).await;
         router.stop().await;
         let before = ids(&sink);
         request_replay(&world, since, 1).await;
@@ -136,7 +136,7 @@ async fn a_replay_continues_after_a_crash_with_the_same_ids() {
         tokio::time::sleep(std::time::Duration::from_millis(crash_after)).await;
         router.crash().await;
         let _router = run(builder()).await;
-        wait(60).await;
+        skip(60).await;
         let mut again: std::collections::BTreeMap<String, Vec<DeliveryId>> = std::collections::BTreeMap::new();
         for delivery in sink.calls().iter().flat_map(|call| &call.batch).filter(|one| !before.contains(&one.id)) {
             again.entry(summary(&delivery.event)).or_default().push(delivery.id);
@@ -173,7 +173,7 @@ async fn a_replay_plan_has_the_events_and_the_start_of_the_logs() {
     let router = run(world.router().with_integration(everything(&sink)).with_integration(unavailable)).await;
     router.publish(world.level("old", 0.9)).await;
     router.publish(world.line("0")).await;
-    wait(600).await;
+    skip(600).await;
     let since = world.now();
     router.publish(world.level("new", 0.9)).await;
     router.publish(world.notification("n", 0)).await;

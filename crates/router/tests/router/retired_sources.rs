@@ -5,7 +5,7 @@ use tidegate_router::SOURCE_UNAVAILABLE;
 
 use crate::feed::Feed;
 use crate::mock_sink::MockSink;
-use crate::world::{World, integration, run, settle, wait};
+use crate::world::{World, integration, run, settle, skip, wait};
 
 fn cluster() -> Resource {
     Resource::new().with_cluster("orders")
@@ -33,7 +33,7 @@ async fn a_source_is_closed_while_all_its_nodes_are_retired_and_then_continues()
     settle().await;
     assert!(resting().await);
     let mut late = feed.publish(world.notification("two", 0), "cursor 2");
-    wait(3_600).await;
+    skip(3_600).await;
     assert_eq!((feed.opened().len(), sink.accepted()), (1, vec!["one 0".to_owned()]));
     assert!(futures::FutureExt::now_or_never(&mut late).is_none(), "the source is closed");
 
@@ -53,7 +53,7 @@ async fn the_source_of_a_retired_cluster_stays_closed_after_a_restart() {
     router.stop().await;
     let feed = Feed::new("feed");
     let router = start(&feed).await;
-    wait(600).await;
+    skip(600).await;
     assert!(feed.opened().is_empty(), "{:?}", feed.opened());
     router.handle.restore(cluster()).await.expect("acknowledged");
     settle().await;
@@ -73,7 +73,7 @@ async fn an_unavailable_source_of_retired_nodes_is_not_retried_and_its_issue_clo
     wait(120).await;
     let tried = feed.opened().len();
     assert_eq!(router.open().await, Vec::<String>::new());
-    wait(600).await;
+    skip(600).await;
     assert_eq!(feed.opened().len(), tried);
 }
 

@@ -5,7 +5,7 @@ use tidegate_sink::{EventKinds, Profile, SinkErrorKind, sink_fn};
 use tidegate_store::Space;
 
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, run, settle, wait};
+use crate::world::{World, integration, issues_and_notifications, run, settle, skip, wait};
 
 #[tokio::test(start_paused = true)]
 async fn a_sink_that_hangs_does_not_delay_another() {
@@ -148,7 +148,7 @@ async fn a_deleted_destination_gets_no_more_requests() {
     sink.always(Response::Fail(SinkErrorKind::Gone));
     let router = run(world.router().with_integration(integration("ops", &sink))).await;
     router.publish(world.notification("backup", 0)).await;
-    wait(10_000).await;
+    skip(10_000).await;
     assert_eq!(sink.calls().len(), 1);
     let status = &router.handle.snapshot().await.expect("the router runs").integrations[0];
     assert!(matches!(status.health, Health::Stopped { .. }), "{:?}", status.health);

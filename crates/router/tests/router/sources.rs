@@ -3,7 +3,7 @@ use tidegate_router::SOURCE_UNAVAILABLE;
 
 use crate::feed::Feed;
 use crate::mock_sink::MockSink;
-use crate::world::{World, integration, resource, run, settle, wait};
+use crate::world::{World, integration, resource, run, settle, skip, wait};
 
 #[tokio::test(start_paused = true)]
 async fn an_intake_is_acknowledged_after_its_save() {
@@ -79,7 +79,7 @@ async fn a_source_that_has_ended_is_not_reopened() {
     let router = run(world.router().with_source(feed.clone())).await;
     let ack = feed.publish(world.notification("backup", 0), "1");
     feed.end();
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!(ack.now_or_never(), Some(Ok(())));
     let status = &router.handle.snapshot().await.expect("the router runs").sources[0];
     assert_eq!((status.ended, &status.away, feed.opened().len()), (true, &None, 1));

@@ -13,7 +13,7 @@ use tidegate_router::{
 
 use crate::alerts::{last, matchers};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
 /// The group, the stream, and the minutes without a consumer.
 type Outage = (&'static str, &'static str, Range<u32>);
@@ -48,7 +48,7 @@ async fn play(world: &World, router: &Running, minutes: Range<u32>, outages: &[O
             });
             router.handle.publish(samples).await.expect("saved");
         }
-        wait(15).await;
+        skip(15).await;
     }
 }
 

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, run, settle, wait};
+use crate::world::{World, integration, run, settle, skip, wait};
 
 #[tokio::test(start_paused = true)]
 async fn submitted_events_are_saved_and_delivered_before_the_stop() {
@@ -210,7 +210,7 @@ async fn no_task_outlives_a_dropped_router() {
     let shares = [sink.clones(), feed.clones(), world.bulk.clones(), world.state.clones()];
     assert_eq!(shares, [1; 4]);
     let calls = sink.calls().len();
-    wait(1_000).await;
+    skip(1_000).await;
     assert_eq!(sink.calls().len(), calls);
 }
 

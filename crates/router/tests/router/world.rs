@@ -6,6 +6,7 @@ use tidegate_event::{Event, EventKind, LogRecord, Notification, Resource, Sample
 use tidegate_router::{Handle, Integration, Leftover, Router, RouterBuilder, RouterError, Subscription};
 use tidegate_sink::Sink;
 use tidegate_store::Space;
+use tidegate_testkit::acceptance::pass_time;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -99,6 +100,11 @@ pub(crate) fn integration(name: &str, sink: &(impl Sink + Clone + 'static)) -> I
 /// Waits in simulated time.
 pub(crate) async fn wait(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// Waits like [`wait`] with much less CPU time, but timers can fire up to 15 s late.
+pub(crate) async fn skip(seconds: u64) {
+    pass_time(Duration::from_secs(seconds), Duration::from_secs(15)).await;
 }
 
 /// Waits until all tasks have completed their current work.

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! TIDEGATE_SEED=17 cargo test -p tidegate-router --test simulation one_seed
-//! TIDEGATE_SEEDS=100000 TIDEGATE_FIRST_SEED=50 cargo test --release -p tidegate-router --test simulation seeds::the
+//! TIDEGATE_SEEDS=100000 TIDEGATE_FIRST_SEED=50 cargo test --release -p tidegate-router --test simulation the_promises
 //! ```
 
 mod disk;

@@ -18,6 +18,7 @@ use std::time::Duration;
 use monitor::{Issue, Monitor, TokioClock};
 use serde_json::{Value, json};
 use tidegate_event::Severity;
+use tidegate_harness::extent::runs_all;
 use tidegate_simulated::{Cluster, Recording};
 
 /// The nodes to poll, by the last part of their address.
@@ -90,7 +91,10 @@ impl Expected {
 #[tokio::test(start_paused = true)]
 async fn exactly_the_expected_issues_open() {
     let selected = std::env::var("RECORDING").ok();
-    let is_selected = |name: &str| selected.as_ref().is_none_or(|selected| selected == name || selected == "all");
+    let is_selected = |name: &str| match &selected {
+        Some(selected) => selected == name || selected == "all",
+        None => runs_all() || ["leader-frozen", "power-failure"].contains(&name),
+    };
     let mut errors = Vec::new();
     for (name, nodes, expected) in recordings().into_iter().filter(|(name, ..)| is_selected(name)) {
         // All 360 replays take a minute.

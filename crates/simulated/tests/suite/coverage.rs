@@ -9,6 +9,7 @@ use tidegate_event::{Event, Signal};
 use tidegate_mock_kurrentdb::Cluster as Nodes;
 use tidegate_simulated::{Cluster, Scenario};
 
+use crate::is_selected;
 use crate::monitor::{Monitor, TokioClock};
 
 /// Takes a need away from the nodes.
@@ -83,7 +84,7 @@ fn kinds() -> impl Iterator<Item = &'static Kind> {
 
 #[tokio::test(start_paused = true)]
 async fn each_kind_is_watched_and_opens_with_all_needs() {
-    for kind in kinds() {
+    for kind in kinds().filter(|kind| is_selected(kind.name)) {
         assert_eq!(play(kind, Vec::new()).await, (true, Some(CoverageState::Watched)), "{}", kind.name);
     }
 }

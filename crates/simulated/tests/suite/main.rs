@@ -20,10 +20,16 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use tidegate_event::{Event, Signal};
+use tidegate_harness::extent::runs_all;
 use tidegate_simulated::{Accelerated, Cluster, ClusterBuilder, Progress, SimulatedErrorKind};
 use tidegate_source::Source;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+
+/// Returns whether this run plays the scenario of a kind of issue.
+fn is_selected(kind: &str) -> bool {
+    runs_all() || ["cluster-unavailable", "disk-usage", "events-lost", "node-fatal"].contains(&kind)
+}
 
 fn cluster(speed: f64) -> Cluster {
     Cluster::builder().with_speed(speed).build().expect("valid settings")

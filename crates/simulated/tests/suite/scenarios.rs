@@ -8,6 +8,7 @@ use tidegate_detect::{NodeFatal, ScavengeFailed};
 use tidegate_event::IssueEvent;
 use tidegate_simulated::{Cluster, Scenario};
 
+use crate::is_selected;
 use crate::monitor::{Monitor, TokioClock};
 
 /// The texts of all scenarios, as an on-call engineer receives them. The nodes are named `node1` to `node3`.
@@ -58,10 +59,20 @@ fn assert_no_future_times(event: &IssueEvent) {
 #[tokio::test(start_paused = true)]
 async fn each_issue_opens_and_closes() {
     let mut texts = String::new();
-    for scenario in Scenario::all().skip(1) {
+    for scenario in Scenario::all().skip(1).filter(|scenario| is_selected(scenario.name())) {
         texts += &play(scenario).await;
     }
-    let expected = std::fs::read_to_string(TEXTS).expect(TEXTS);
+    let mut expected = String::new();
+    let saved = std::fs::read_to_string(TEXTS).expect(TEXTS);
+    let mut name = "";
+    for line in saved.split_inclusive('\n') {
+        if !line.starts_with(' ') {
+            name = line.trim_end();
+        }
+        if is_selected(name) {
+            expected += line;
+        }
+    }
     assert!(texts == expected, "{TEXTS} is different:\n{texts}");
 }
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use tidegate_event::{EventKind, Severity};
 use tidegate_sink::Sink;
-use tokio::time::{Instant, advance, sleep};
+use tokio::time::Instant;
 
 use super::machine::{CRITICAL, HIGH, Machine, NORMAL, Process};
-use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, rule};
+use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, is_idle, pass_time, rule};
 use crate::Crash;
 
 impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
@@ -63,21 +63,19 @@ async fn observe(process: Process, values: &'static [f64]) {
     }
     for value in values {
         process.measure(*value).await;
-        sleep(Duration::from_secs(20)).await;
+        pass_time(Duration::from_secs(20), Duration::from_secs(10)).await;
     }
     if !is_first {
-        pass_time(&process, Duration::from_mins(20)).await;
+        wait(&process, Duration::from_mins(20)).await;
     }
 }
 
-/// Skips ahead while no event waits. The router's ticks in that time would take most of the CPU time of all sink tests.
-async fn pass_time(process: &Process, duration: Duration) {
+/// Passes time in long jumps while no event waits, and otherwise in short ones.
+async fn wait(process: &Process, duration: Duration) {
     let end = Instant::now() + duration;
     while Instant::now() < end {
-        let integrations = process.handle.snapshot().await.expect("the router runs").integrations;
-        if integrations.iter().all(|status| status.issues_waiting == 0 && status.batch_waiting == 0) {
-            advance(Duration::from_mins(2)).await;
-        }
-        sleep(Duration::from_secs(5)).await;
+        let snapshot = process.handle.snapshot().await.expect("the router runs");
+        let step = if is_idle(&snapshot) { Duration::from_mins(5) } else { Duration::from_secs(15) };
+        pass_time(step.min(end - Instant::now()), step).await;
     }
 }

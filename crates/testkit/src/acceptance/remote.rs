@@ -11,13 +11,15 @@ use tidegate_router::IntegrationStatus;
 use tidegate_sink::Sink;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::machine::{Machine, Process, paused_runtime};
-use super::rule;
+use super::{pass_time, rule};
 use crate::{Crash, sample};
 
 const KIND: &str = "disk-full";
+/// The longest jump of the simulated time.
+const STEP: Duration = Duration::from_secs(15);
 /// The simulated time for one step. It is longer than the router's backoff.
 const TIMEOUT: Duration = Duration::from_hours(1);
 
@@ -66,7 +68,7 @@ impl Remote {
         let acknowledgement = Acknowledgement::new("anna", issue.at).with_note("restarting the node");
         self.run(async move |process| {
             process.handle.acknowledge(episode, acknowledgement).await.expect("the issue is open");
-            sleep(process.profile.update_interval() + Duration::from_secs(1)).await;
+            pass_time(process.profile.update_interval() + Duration::from_secs(1), STEP).await;
             process.accepted(|issue| issue.acknowledgement().is_some() || !process.profile.can_edit()).await;
         })
         .await;
@@ -122,7 +124,7 @@ impl Process {
         let start = Instant::now();
         loop {
             // Short at first, to return before a retry.
-            sleep(start.elapsed().max(Duration::from_millis(1))).await;
+            pass_time(start.elapsed().max(Duration::from_millis(1)), STEP).await;
             let status = self.handle.snapshot().await.expect("the router runs").integrations.remove(0);
             if let Some(error) = self.machine.error.lock().take() {
                 rule::DELIVERED.fail(error);

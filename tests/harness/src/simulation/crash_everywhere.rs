@@ -5,7 +5,7 @@ use std::time::Duration;
 use tidegate_testkit::Crash;
 
 use super::check;
-use super::router_process::RouterProcess;
+use super::router_process::{RouterProcess, restart_and_wait};
 use super::schedule::wait_until;
 use super::world::{Level, World};
 
@@ -30,10 +30,7 @@ pub async fn short_schedule(world: &mut World) {
 /// Starts the router again, and checks the promises. Every tenth `run` waits longer before the first check, to find late
 /// errors, such as an alert that is sent twice.
 pub async fn check_after_restart(world: &mut World, run: u64) -> Result<(), String> {
-    world.process = Some(RouterProcess::start(world, Crash::never()));
-    if run.is_multiple_of(10) {
-        tokio::time::sleep(Duration::from_mins(10)).await;
-    }
+    restart_and_wait(world, Duration::from_mins(if run.is_multiple_of(10) { 10 } else { 0 })).await;
     wait_until(world, Duration::from_mins(10), check::everything).await
 }
 

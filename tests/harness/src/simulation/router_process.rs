@@ -2,12 +2,15 @@ use std::time::Duration;
 
 use tidegate_router::{Handle, Integration, Leftover, Mute, Router, RouterError, RouterErrorKind, Snapshot};
 use tidegate_testkit::Crash;
+use tidegate_testkit::acceptance::{is_idle, pass_time};
 use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::world::World;
 
 /// How long a request to the router is retried, in minutes.
 pub const RETRY_MINUTES: u64 = 5;
+const WAITING_STEP: Duration = Duration::from_secs(15);
 
 /// A process that runs the router, from its start until it stops or crashes.
 pub struct RouterProcess {
@@ -112,7 +115,7 @@ impl RouterProcess {
                 let Err(error) = request().await else { return };
                 match error.kind() {
                     RouterErrorKind::Store | RouterErrorKind::Busy => {
-                        tokio::time::sleep(Duration::from_secs(1)).await;
+                        sleep(Duration::from_secs(1)).await;
                     }
                     // Because its stores failed, the router did not start, or did not add the integration earlier.
                     // Or the mute has ended in the meantime.
@@ -135,6 +138,20 @@ impl RouterProcess {
             biased;
             () = self.crash.tripped() => None,
             snapshot = self.handle.snapshot() => snapshot.ok(),
+        }
+    }
+
+    /// Waits for `time`, and skips ahead while no event waits.
+    async fn wait(&self, time: Duration) {
+        let end = Instant::now() + time;
+        while Instant::now() < end {
+            let snapshot = timeout_at(end, self.snapshot()).await.ok().flatten();
+            let step = WAITING_STEP.min(end.saturating_duration_since(Instant::now()));
+            if snapshot.as_ref().is_some_and(is_idle) {
+                pass_time(step, step).await;
+            } else {
+                sleep(step).await;
+            }
         }
     }
 
@@ -185,14 +202,20 @@ pub async fn wait(world: &mut World, time: Duration) -> Result<(), String> {
     let crashed = tokio::select! {
         biased;
         () = process.crash.tripped() => true,
-        () = tokio::time::sleep(time) => false,
+        () = process.wait(time) => false,
     };
     if crashed {
         world.note("the router has crashed");
         kill(world).await;
-        world.process = Some(RouterProcess::start(world, Crash::never()));
         world.note("the router starts");
-        tokio::time::sleep(time).await;
+        restart_and_wait(world, time).await;
     }
     Ok(())
+}
+
+/// Starts a router that does not crash, and waits for `time`.
+pub async fn restart_and_wait(world: &mut World, time: Duration) {
+    let process = RouterProcess::start(world, Crash::never());
+    process.wait(time).await;
+    world.process = Some(process);
 }

@@ -2,23 +2,21 @@ use std::ops::Range;
 
 use super::schedule::Failure;
 use super::world::{MUTES, REDELIVERIES};
+use crate::extent::{number, seeds};
 
-pub fn number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok()?.parse().ok()
-}
+/// The fewest seeds that include each kind of schedule.
+const FEW: u64 = 5;
 
 /// The seeds of a simulation.
 pub struct Seeds {
-    /// Their number, unless `TIDEGATE_SEEDS` sets another one.
+    /// Their number in `.ci/run`.
     pub count: u64,
     pub simulate: fn(u64) -> Result<(), Failure>,
 }
 
 impl Seeds {
-    /// Returns the seeds from `TIDEGATE_FIRST_SEED`, or from 0.
     fn range(&self) -> Range<u64> {
-        let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
-        first..first + number("TIDEGATE_SEEDS").unwrap_or(self.count)
+        seeds(FEW, self.count)
     }
 
     fn run(&self, seeds: impl IntoIterator<Item = u64>) {
@@ -50,7 +48,7 @@ impl Seeds {
     /// Runs special schedules, whose seeds start at `first`. They take longer, so there are fewer.
     fn run_from(&self, first: u64) {
         let Range { start, end } = self.range();
-        self.run(first + start / 5..first + end / 5);
+        self.run(first + start / FEW..first + end / FEW);
     }
 
     /// Runs the seed in `TIDEGATE_SEED`.

@@ -4,6 +4,7 @@ use tidegate_testkit::Crash;
 
 use super::machine::{End, Machine};
 use super::stores::DiskStores;
+use tidegate_harness::extent::few_or_all;
 use tidegate_harness::simulation::crash_everywhere::{check_after_restart, short_schedule};
 use tidegate_harness::simulation::router_process::RouterProcess;
 use tidegate_harness::simulation::world::World;
@@ -31,12 +32,12 @@ async fn crash_in(step: u64, end: End) -> Result<bool, String> {
 
 fn crash_everywhere(end: End) {
     // All steps would take a minute.
-    for step in (1..).step_by(3) {
+    for step in (1..).step_by(few_or_all(15, 3)) {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build().expect("a runtime");
         if !runtime.block_on(crash_in(step, end)).unwrap_or_else(|error| panic!("{error}")) {
             assert!(step > 50, "only {step} steps: too few to prove anything");
-            println!("{end:?} in every third of {step} steps");
+            println!("{end:?} in steps 1 to {step}");
             return;
         }
     }

@@ -58,17 +58,17 @@ fn assert_detected(fault: Fault, likely: u64) {
 
 #[test]
 fn detects_a_bulk_log_that_acknowledges_before_the_sync() {
-    assert_detected(Fault::UnsyncedBulk, 0);
+    assert_detected(Fault::UnsyncedBulk, 2);
 }
 
 #[test]
 fn detects_a_state_that_is_saved_without_a_sync() {
-    assert_detected(Fault::UnsyncedState, 0);
+    assert_detected(Fault::UnsyncedState, 1);
 }
 
 #[test]
 fn detects_segments_whose_names_are_not_synced() {
-    assert_detected(Fault::UnsyncedNames, 0);
+    assert_detected(Fault::UnsyncedNames, 2);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use chrono::TimeDelta;
 use http::Request;
 use tidegate_base::{Clock, Random};
 use tidegate_event::LogRecord;
+use tidegate_harness::extent::seeds;
 use tidegate_router::Health;
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_cloudwatch_logs::CloudWatchLogs;
@@ -72,7 +73,7 @@ async fn stores_each_line_once_in_order_except_old_ones() {
 
 #[tokio::test(start_paused = true)]
 async fn throttling_delays_requests_without_loss_or_disorder() {
-    for seed in 0..2 {
+    for seed in seeds(1, 2) {
         let mut random = Random::seeded(seed);
         let simulation = start(move |_, _| match random.below(4) {
             0 => Reply::Throttled(None),
@@ -106,7 +107,7 @@ async fn throttling_without_a_delay_makes_the_gaps_grow() {
 
 #[tokio::test(start_paused = true)]
 async fn failures_lose_no_lines_and_duplicates_are_identical() {
-    for seed in 0..2 {
+    for seed in seeds(1, 2) {
         let mut random = Random::seeded(seed);
         let simulation = start(move |_, _| match random.below(10) {
             0 => Reply::Unavailable,

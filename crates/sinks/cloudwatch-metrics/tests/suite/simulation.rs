@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tidegate_base::{Clock, Random};
 use tidegate_event::{Labels, Resource, Sample};
+use tidegate_harness::extent::seeds;
 use tidegate_router::Health;
 use tidegate_testkit::model::CloudWatchService;
 use tokio::time::{Instant, sleep};
@@ -70,7 +71,7 @@ async fn stores_each_sample_once_with_few_requests() {
 
 #[tokio::test(start_paused = true)]
 async fn throttling_delays_requests_without_loss_or_duplicates() {
-    for seed in 0..2 {
+    for seed in seeds(1, 2) {
         let mut random = Random::seeded(seed);
         let simulation = start(move |_| match random.below(4) {
             0 => Reply::Throttled(None),

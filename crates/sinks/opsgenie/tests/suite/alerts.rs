@@ -9,6 +9,7 @@ use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_base::{Random, Secret};
 use tidegate_event::{IssueEvent, Notice, Severity};
+use tidegate_harness::extent::seeds;
 use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
@@ -98,7 +99,7 @@ fn description(issue: &IssueEvent) -> String {
 #[tokio::test(start_paused = true)]
 async fn an_episode_leaves_one_closed_alert_with_the_last_description() {
     for (loses_responses, lag) in [(false, 0), (false, 60), (true, 0), (true, 5)] {
-        for seed in 0..20 {
+        for seed in seeds(5, 20) {
             let case = format!("loses responses: {loses_responses}, seed {seed}, lag {lag} s");
             let service = service(seed, Duration::from_secs(lag));
             let deliver = async |issue, receipt| {
@@ -135,7 +136,7 @@ async fn an_episode_leaves_one_closed_alert_with_the_last_description() {
 
 #[tokio::test(start_paused = true)]
 async fn random_faults_leave_no_open_alert() {
-    for seed in 0..60 {
+    for seed in seeds(10, 60) {
         let service = service(seed, Duration::from_secs(5));
         let mut random = Random::seeded(seed);
         let sink = sink_with_faults(Flavor::Opsgenie, &service, move |_| match random.below(8) {
@@ -318,7 +319,7 @@ async fn a_rate_limit_ends_the_delivery_with_its_period() {
 
 #[tokio::test(start_paused = true)]
 async fn jira_service_management_has_one_alert_with_the_latest_text_in_a_note() {
-    for seed in 0..40 {
+    for seed in seeds(10, 40) {
         let service = OpsgenieService::jsm(KEY).with_clock(SimulatedClock::new());
         let service = service.with_lag(Random::seeded(seed), Duration::from_secs(5));
         let mut random = Random::seeded(seed);

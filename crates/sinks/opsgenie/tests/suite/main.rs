@@ -17,7 +17,6 @@ mod network;
 mod promises;
 mod requests;
 mod responses;
-mod rules;
 mod simulation;
 
 use tidegate_harness::simulation::world::World;

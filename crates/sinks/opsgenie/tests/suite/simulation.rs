@@ -1,5 +1,7 @@
 //! Opsgenie as a part of the router's fault simulation.
 
+mod rules;
+
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -18,7 +20,6 @@ use tidegate_testkit::server;
 
 use crate::common::KEY;
 use crate::promises;
-use crate::rules;
 use tidegate_harness::simulation::altered::Altered;
 use tidegate_harness::simulation::clock::SimulatedClock;
 use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults, Service};

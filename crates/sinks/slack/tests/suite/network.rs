@@ -6,6 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock, Random, Secret};
 use tidegate_event::Event;
+use tidegate_harness::extent::seeds;
 use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_slack::SlackSink;
@@ -64,7 +65,7 @@ async fn finds_a_message_after_a_lost_response() {
 
 #[tokio::test]
 async fn marks_each_duplicate_if_the_token_cannot_search() {
-    for seed in 0..30 {
+    for seed in seeds(10, 30) {
         let slack = service().without_history();
         let server = serve(&slack).await.with_faults(RandomServerFaults::new(Random::seeded(seed), 3));
         let sink = fast_sink(&server.url());

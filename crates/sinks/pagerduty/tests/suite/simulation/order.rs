@@ -10,13 +10,11 @@ use tokio::task::JoinHandle;
 
 use super::PagerDutyGuest;
 use super::service::Accepted;
+use tidegate_harness::extent;
 use tidegate_harness::simulation::guest::Guest;
-use tidegate_harness::simulation::seeds::number;
 use tidegate_harness::simulation::truth::Truth;
 use tidegate_harness::simulation::world::{Level, World};
 
-/// The number of schedules, unless `TIDEGATE_SEEDS` is set.
-const SEEDS: u64 = 40;
 /// The number of nodes whose issues open and close.
 const CHANGING: u64 = 2;
 
@@ -82,8 +80,9 @@ async fn run(seed: u64) -> Result<Vec<Accepted>, String> {
 #[test]
 fn no_trigger_arrives_after_a_newer_resolve() {
     let (mut count, mut resolves, mut reopened) = (0_u64, 0_u64, 0_u64);
-    let seeds = number("TIDEGATE_SEEDS").unwrap_or(SEEDS);
-    for seed in 0..seeds {
+    let range = extent::seeds(8, 40);
+    let seeds = range.end - range.start;
+    for seed in range {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build().expect("a runtime");
         let accepted = runtime.block_on(run(seed)).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
@@ -96,5 +95,6 @@ fn no_trigger_arrives_after_a_newer_resolve() {
         }
     }
     println!("{seeds} seeds: {count} events, {resolves} resolves, {reopened} triggers directly after a resolve");
-    assert!(resolves > seeds && reopened > seeds / 2, "too few events to prove anything");
+    let has_enough = resolves > seeds && reopened > seeds / 2;
+    assert!(has_enough || !extent::runs_all(), "too few events to prove anything");
 }

@@ -98,7 +98,7 @@ assert_rules_needed! {
     requires_a_success_body: Success, seed 271, "PagerDuty: promise 2";
     treats_lost_responses_as_possibly_applied: MaybeApplied, seed 0, "PagerDuty: promise 2: an open alert";
     waits_as_long_as_pagerduty_asks: RetryAfter, seed 1, "before the Retry-After time";
-    pauses_after_an_invalid_routing_key: Pause, seed 8, "PagerDuty: promise 2";
+    pauses_after_an_invalid_routing_key: Pause, seed 119, "PagerDuty: promise 2";
     retries_throttled_requests: Throttled, seed 98, "PagerDuty: promise 2";
-    leaves_retries_to_the_lane: OnlyTheLane, seed 5, "after a newer resolve";
+    leaves_retries_to_the_lane: OnlyTheLane, seed 2, "after a newer resolve";
 }

@@ -47,10 +47,10 @@ pub(super) fn after(delivery: &Delivery, outcome: Outcome) -> Outcome {
 
 assert_rules_needed! {
     crate::world;
-    searches_before_posting_again: Search, seed 1, "Slack, Bot: promise 1: 2 messages";
+    searches_before_posting_again: Search, seed 10, "Slack, Bot: promise 1: 2 messages";
     treats_lost_responses_as_possibly_applied: MaybeApplied, seed 1, "Slack, Bot: promise 1: 2 messages";
     waits_as_long_as_slack_asks: RetryAfter, seed 1, "before the Retry-After time";
-    adds_metadata_to_messages: Metadata, seed 19, "Slack, Bot: promise 1: 2 messages";
+    adds_metadata_to_messages: Metadata, seed 1, "Slack, Bot: promise 1: 2 messages";
     does_not_repeat_confirmed_posts: Once, seed 2, "promise 1: 2 messages for 1 deliveries";
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tidegate_base::Random;
 use tidegate_event::EventKind;
+use tidegate_harness::extent::seeds;
 use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink_webhook::WebhookSink;
 use tidegate_testkit::model::WebhookReceiver;
@@ -69,7 +70,7 @@ fn number(item: &Value) -> usize {
 
 #[test]
 fn delivers_ten_thousand_lines_once_and_in_order_despite_faults() {
-    for seed in 0..4 {
+    for seed in seeds(1, 4) {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build().expect("a runtime");
         let (mock, bodies) = runtime.block_on(deliver_lines(seed));

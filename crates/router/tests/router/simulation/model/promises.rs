@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tidegate_harness::extent::runs_all;
+
 use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
 use super::{Action, Message, driver, first_failing_seed, lines, minimise};
@@ -64,7 +66,7 @@ fn router_keeps_its_promises() {
     for ((name, _), count) in checks.iter().zip(counts) {
         let count = count.into_inner();
         println!("promise {name}: kept in {count} situations");
-        assert!(count > 0, "no schedule has a situation for the promise {name}");
+        assert!(count > 0 || !runs_all(), "no schedule has a situation for the promise {name}");
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::Severity;
 
-use crate::model::Action;
-use crate::model::schedule::{GroupBy, Issue, Round, Route, Service, issue};
+use crate::simulation::model::Action;
+use crate::simulation::model::schedule::{GroupBy, Issue, Round, Route, Service, issue};
 
 /// The content of a message.
 #[derive(Clone, Default, PartialEq)]

@@ -97,6 +97,6 @@ assert_rules_needed! {
     an_update_sets_the_description: Description, seed 1, "accepted but not applied";
     a_request_without_a_response_may_be_applied: MaybeApplied, seed 7, "promise 2";
     the_requested_wait_is_kept: RetryAfter, seed 8, "before the Retry-After time";
-    an_invalid_key_loses_no_delivery: KeyPauses, seed 60, "promise 2";
+    an_invalid_key_loses_no_delivery: KeyPauses, seed 8, "promise 2";
     a_rate_limit_loses_no_delivery: Throttled, seed 8, "promise 2";
 }

@@ -19,13 +19,12 @@ use std::sync::Mutex;
 use std::thread;
 
 use tidegate_base::Random;
+use tidegate_harness::extent::seeds;
 
 use self::schedule::{Extra, Round, Schedule, Step, pick};
 
 /// The number of seeds that lead to every action. `.ci/run` tries all of them.
 const SEEDS: u64 = 300;
-/// The number of seeds to try, unless `TIDEGATE_SEEDS` sets another one.
-const DEFAULT_SEEDS: u64 = 30;
 
 /// A message that a destination has accepted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,8 +83,7 @@ fn steps_of_the_clock_cause_only_edits() {
 
 /// Tries the seeds on all cores, until one does not pass.
 fn first_failing_seed(passes: impl Fn(u64) -> bool + Sync) -> Option<u64> {
-    let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
-    let seeds = Mutex::new(first..first + number("TIDEGATE_SEEDS").unwrap_or(DEFAULT_SEEDS));
+    let seeds = Mutex::new(seeds(10, SEEDS));
     let next = || seeds.lock().expect("no panic").next();
     let search = || {
         let failing = std::iter::from_fn(next).find(|seed| !passes(*seed));
@@ -113,10 +111,6 @@ fn schedules_lead_to_every_action() {
         assert!(kinds.contains(&(destination, Action::Edit, true)), "{kinds:?}");
         assert!(!kinds.contains(&(destination, Action::Reminder, true)), "{kinds:?}");
     }
-}
-
-fn number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok().map(|text| text.parse().expect(variable))
 }
 
 fn agrees(schedule: &Schedule) -> bool {

@@ -11,13 +11,14 @@ use tidegate_event::{
     ControlPlaneEvent, Event, EventKind, IssueEvent, IssueKey, Labels, LogRecord, Notification, Resource, Sample,
     Severity,
 };
+use tidegate_harness::extent::{few_or_all, seeds};
 use tidegate_router::{Integration, Mute, MuteMatcher, RouterErrorKind, Subscription};
 use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
 use crate::stores::summary;
-use crate::world::{LEVEL, Running, World, run, settle, wait};
+use crate::world::{LEVEL, Running, World, run, settle, skip, wait};
 
 struct Tenant {
     /// Also the name of its cluster and source.
@@ -323,7 +324,7 @@ async fn play(seed: u64, tenants: usize, steps: usize) {
     for tenant in platform.tenants.iter().chain(&platform.former) {
         tenant.sink.always(Response::Accept);
     }
-    wait(400).await;
+    skip(400).await;
     for tenant in &platform.tenants {
         tenant.assert_like_fresh(&router, seed).await;
         assert!(tenant.open_alerts().iter().all(|alert| &**alert.kind() != "backups-fail"), "seed {seed}");
@@ -341,14 +342,15 @@ async fn play(seed: u64, tenants: usize, steps: usize) {
 
 #[tokio::test(start_paused = true)]
 async fn no_event_reaches_another_tenant_and_none_is_lost() {
-    for seed in 0..std::env::var("TIDEGATE_SEEDS").map_or(30, |seeds| seeds.parse().expect("a number")) {
+    for seed in seeds(5, 300) {
         play(seed, 6, 60).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_same_holds_for_two_hundred_tenants() {
-    play(1, 200, 600).await;
+async fn the_same_holds_for_many_tenants() {
+    let tenants = few_or_all(40, 200);
+    play(1, tenants, 3 * tenants).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,8 +15,8 @@ use tokio::time::sleep;
 use super::file::{Edit, File, NODES, cluster_of, resource};
 use super::service::{Alert, Service};
 use crate::alerts::matchers;
-use crate::model::driver::{RoundClock, SAVES};
-use crate::model::schedule::Round;
+use crate::simulation::model::driver::{RoundClock, SAVES};
+use crate::simulation::model::schedule::Round;
 use crate::world::{self, LEVEL, Level, Running, World, settle};
 
 /// How an edit takes effect.

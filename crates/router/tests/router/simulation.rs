@@ -1,0 +1,4 @@
+//! Tests on random schedules.
+
+mod model;
+mod tenants;
