@@ -22,6 +22,7 @@ jobs:
       - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu && rustup component add llvm-tools
       - run: sudo apt-get update && sudo apt-get install -y buildah debian-archive-keyring mmdebstrap umoci
       - run: cargo install --locked mdbook@0.5.2
+      - run: .ci/features all
       - run: tests/compat/api
       - run: examples/agent/packaging/release dist
       - run: sudo examples/agent/packaging/verify dist
