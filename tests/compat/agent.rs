@@ -153,7 +153,7 @@ fn accepts_the_configuration_files_of_367728cf() {
 fn accepts_the_configuration_files_of_0702b26b() {
     let variables =
         [("KURRENTDB_PASSWORD", "changeit"), ("READ_MODEL_DB", "postgres://tidegate:s3cret@db1.example/orders")];
-    assert_eq!(check_samples("0702b26b", &[("kurrentdb-password", "changeit")], &variables), 12);
+    assert_eq!(check_samples("0702b26b", &[("kurrentdb-password", "changeit")], &variables), 16);
 }
 
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.

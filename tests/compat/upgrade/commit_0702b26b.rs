@@ -23,7 +23,7 @@ fn lose_events(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn loss_and_its_last_copy_continue_until_a_person_closes_it() {
+async fn loss_and_its_last_copy_continue_until_closed() {
     let upgrade = Upgrade::from_commit("0702b26b").await;
     lose_events(&upgrade.cluster);
     let (agent, address) = upgrade.start().await;
