@@ -3,7 +3,7 @@
 use std::env;
 use std::ops::Range;
 
-/// Returns whether `TIDEGATE_ALL` is set. Only then can a test require that its seeds lead to each situation.
+/// Returns whether `TIDEGATE_ALL` is set. Without it, the seeds are too few to lead to every situation.
 pub fn runs_all() -> bool {
     env::var_os("TIDEGATE_ALL").is_some()
 }

@@ -121,7 +121,7 @@ async fn acknowledgement_expires_after_a_restart() {
     router.handle.acknowledge(last(&chat).episode, given).await.expect("saved");
     router.stop().await;
     let _router = run(builder()).await;
-    skip(2_200).await;
+    wait(2_200).await;
     assert_eq!(timeline(&chat, start), ["0 open", "0 open anna", "25 reminder", "35 reminder"]);
 }
 

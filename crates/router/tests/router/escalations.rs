@@ -64,10 +64,10 @@ async fn alert_that_ends_with_a_sentence_of_tidegate_escalates_and_stays_open() 
         quoting.annotations = [("description", description)].into_iter().collect();
         let router = run(chain.router()).await;
         submit(&router, &[&quoting]).await;
-        skip(1_200).await;
+        wait(1_200).await;
         router.crash().await;
         let _router = run(chain.router()).await;
-        skip(1_200).await;
+        wait(1_200).await;
         assert_eq!(chain.timeline(&chain.chat), ["0 open"]);
         assert_eq!(chain.timeline(&chain.pager), ["15 open"]);
         assert_eq!(chain.timeline(&chain.phone), ["30 open"]);
@@ -170,7 +170,8 @@ async fn only_the_step_after_a_failing_one_does_not_wait() {
             let router = run(chain.router()).await;
             wait(5).await;
             submit(&router, &[&lasting(&chain.world, "a")]).await;
-            skip(1_810).await;
+            wait(90).await;
+            skip(1_720).await;
             // The issue about the failing integration follows.
             assert_eq!(chain.timeline(&chain.pager).first().map(String::as_str), pager.first().copied());
             assert_eq!(chain.timeline(&chain.phone)[0], phone, "{failing:?}");
@@ -185,10 +186,10 @@ async fn neither_a_retry_nor_a_failure_after_the_delivery_escalates() {
         chain.chat.next([Response::Fail(SinkErrorKind::Unavailable)]);
         let router = run(chain.router()).await;
         submit(&router, &[&lasting(&chain.world, "a")]).await;
-        skip(60).await;
+        wait(60).await;
         chain.chat.always(Response::Fail(SinkErrorKind::Unavailable));
         router.publish(chain.world.level("b", 0.9)).await;
-        skip(120).await;
+        wait(120).await;
         assert_eq!(chain.pager.calls().len(), 1);
         assert_eq!(last(&chain.pager).summary, "The level is high");
     }

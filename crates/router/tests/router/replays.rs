@@ -136,7 +136,7 @@ async fn a_replay_continues_after_a_crash_with_the_same_ids() {
         tokio::time::sleep(std::time::Duration::from_millis(crash_after)).await;
         router.crash().await;
         let _router = run(builder()).await;
-        skip(60).await;
+        wait(60).await;
         let mut again: std::collections::BTreeMap<String, Vec<DeliveryId>> = std::collections::BTreeMap::new();
         for delivery in sink.calls().iter().flat_map(|call| &call.batch).filter(|one| !before.contains(&one.id)) {
             again.entry(summary(&delivery.event)).or_default().push(delivery.id);

@@ -19,7 +19,7 @@ use crate::{Crash, sample};
 
 const KIND: &str = "disk-full";
 /// The longest jump of the simulated time.
-const STEP: Duration = Duration::from_secs(15);
+const JUMP: Duration = Duration::from_secs(15);
 /// The simulated time for one step. It is longer than the router's backoff.
 const TIMEOUT: Duration = Duration::from_hours(1);
 
@@ -68,7 +68,7 @@ impl Remote {
         let acknowledgement = Acknowledgement::new("anna", issue.at).with_note("restarting the node");
         self.run(async move |process| {
             process.handle.acknowledge(episode, acknowledgement).await.expect("the issue is open");
-            pass_time(process.profile.update_interval() + Duration::from_secs(1), STEP).await;
+            pass_time(process.profile.update_interval() + Duration::from_secs(1), JUMP).await;
             process.accepted(|issue| issue.acknowledgement().is_some() || !process.profile.can_edit()).await;
         })
         .await;
@@ -124,7 +124,7 @@ impl Process {
         let start = Instant::now();
         loop {
             // Short at first, to return before a retry.
-            pass_time(start.elapsed().max(Duration::from_millis(1)), STEP).await;
+            pass_time(start.elapsed().max(Duration::from_millis(1)), JUMP).await;
             let status = self.handle.snapshot().await.expect("the router runs").integrations.remove(0);
             if let Some(error) = self.machine.error.lock().take() {
                 rule::DELIVERED.fail(error);

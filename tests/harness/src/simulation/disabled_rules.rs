@@ -11,7 +11,7 @@ use super::schedule::simulate_in;
 use super::world::World;
 
 /// The most schedules tried per rule.
-const SEEDS: u64 = 200;
+const SEEDS: u64 = 500;
 
 thread_local! {
     static DISABLED: RefCell<Option<Box<dyn Any>>> = const { RefCell::new(None) };

@@ -4,8 +4,8 @@ use super::schedule::Failure;
 use super::world::{MUTES, REDELIVERIES};
 use crate::extent::{number, seeds};
 
-/// The fewest seeds that include each kind of schedule.
-const FEW: u64 = 5;
+/// The number of normal schedules for each special one.
+const SEEDS_PER_SPECIAL: u64 = 5;
 
 /// The seeds of a simulation.
 pub struct Seeds {
@@ -16,7 +16,8 @@ pub struct Seeds {
 
 impl Seeds {
     fn range(&self) -> Range<u64> {
-        seeds(FEW, self.count)
+        // The few seeds include one special schedule of each kind.
+        seeds(SEEDS_PER_SPECIAL, self.count)
     }
 
     fn run(&self, seeds: impl IntoIterator<Item = u64>) {
@@ -48,7 +49,7 @@ impl Seeds {
     /// Runs special schedules, whose seeds start at `first`. They take longer, so there are fewer.
     fn run_from(&self, first: u64) {
         let Range { start, end } = self.range();
-        self.run(first + start / FEW..first + end / FEW);
+        self.run(first + start / SEEDS_PER_SPECIAL..first + end / SEEDS_PER_SPECIAL);
     }
 
     /// Runs the seed in `TIDEGATE_SEED`.

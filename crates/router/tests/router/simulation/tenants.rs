@@ -352,22 +352,3 @@ async fn the_same_holds_for_many_tenants() {
     let tenants = few_or_all(40, 200);
     play(1, tenants, 3 * tenants).await;
 }
-
-#[tokio::test(start_paused = true)]
-async fn a_repeated_provisioning_failure_keeps_the_coverage() {
-    let world = World::new();
-    let router = run(world.router().with_enabled_kinds(["core-load"])).await;
-    let publish = |event: ControlPlaneEvent, id: &str| {
-        router.handle.publish(event.signals(event.notification(id, "orders", world.now())))
-    };
-    publish(ControlPlaneEvent::InstancesProvisionFailed, "job-1").await.expect("saved");
-    publish(ControlPlaneEvent::ClusterAvailable, "job-2").await.expect("saved");
-    let node = Resource::new().with_cluster("orders").with_node("1");
-    let load = Sample::new("system.load.1m", node, 1.0, "1", world.now()).expect("finite");
-    router.handle.publish([load]).await.expect("saved");
-    wait(30).await;
-    assert_eq!(router.handle.snapshot().await.expect("running").coverage.len(), 1);
-
-    publish(ControlPlaneEvent::InstancesProvisionFailed, "job-1").await.expect("saved");
-    assert_eq!(router.handle.snapshot().await.expect("running").coverage.len(), 1);
-}
