@@ -19,7 +19,7 @@ jobs:
           fetch-depth: 0
       - name: Check that the tag matches the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu && rustup component add llvm-tools
+      - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu && rustup component add clippy llvm-tools
       - run: sudo apt-get update && sudo apt-get install -y buildah debian-archive-keyring mmdebstrap umoci
       - run: cargo install --locked mdbook@0.5.2
       - run: .ci/features all
