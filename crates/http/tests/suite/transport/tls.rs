@@ -206,3 +206,23 @@ async fn reads_pem_as_windows_saves_it() {
         send(&transport, &format!("https://{address}")).await.expect("a trusted certificate");
     }
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn reads_ssl_cert_file_as_windows_saves_it() {
+    use tidegate_harness::process::is_child;
+
+    const URL: &str = "TIDEGATE_TEST_URL";
+    let (address, pem) = service_for("127.0.0.1").await;
+    let utf16 = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for content in [pem.clone().into_bytes(), format!("\u{feff}{pem}").into_bytes(), utf16] {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, content).expect("written");
+        let environment = [("SSL_CERT_FILE", file.path().display().to_string()), (URL, format!("https://{address}"))];
+        let test = "transport::tls::reads_ssl_cert_file_as_windows_saves_it";
+        if tokio::task::spawn_blocking(move || is_child(test, environment)).await.expect("the child ran") {
+            send(&transport(), &std::env::var(URL).expect("the URL")).await.expect("a trusted certificate");
+            return;
+        }
+    }
+}
