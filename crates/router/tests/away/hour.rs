@@ -5,7 +5,6 @@ use tidegate_base::{Clock, Random};
 use tidegate_event::{EventKind, LogRecord, Resource, Signal};
 use tidegate_router::{Handle, Integration, Router, Subscription};
 use tidegate_store::DiskLogOptions;
-use tidegate_testkit::acceptance::pass_time;
 
 use crate::counting_sink::CountingSink;
 use crate::detector::{Level, level};
@@ -74,7 +73,7 @@ fn an_outage_of_an_hour_delays_no_other_integration_and_all_events_are_sent_in_o
             tokio::time::sleep(interval).await;
             largest = largest.max(bulk.store.bytes());
         }
-        pass_time(Duration::from_mins(6), Duration::from_secs(15)).await;
+        tokio::time::sleep(Duration::from_mins(6)).await;
         {
             let (ops, others) = (ops.received(), others.received());
             assert!(

@@ -4,7 +4,6 @@ use tidegate_base::{Clock, Random};
 use tidegate_event::{EventKind, Signal};
 use tidegate_router::{Handle, Integration, Policy, Router, Subscription};
 use tidegate_store::DiskLogOptions;
-use tidegate_testkit::acceptance::pass_time;
 
 use crate::counting_sink::CountingSink;
 use crate::detector::{Level, level};
@@ -26,8 +25,6 @@ const MEMORY: usize = 12 * 1024 * 1024;
 const STATE: u64 = 36 * 1024 * 1024;
 /// The number of nodes whose issues close.
 const NODES: usize = 5_000;
-/// The time between two ticks of the router during the outage.
-const STEP: Duration = Duration::from_secs(10);
 
 /// Opens the issues of an intake, and closes those of the previous one.
 async fn publish(handle: &Handle, clock: SimulatedClock, intake: usize) {
@@ -87,7 +84,7 @@ async fn outage(days: usize, length: Duration, window: usize) {
         let mut largest = Usage::default();
         for intake in day * INTAKES..(day + 1) * INTAKES {
             publish(&handle, clock, intake).await;
-            pass_time(length / u32::try_from(INTAKES).expect("few"), STEP).await;
+            tokio::time::sleep(length / u32::try_from(INTAKES).expect("few")).await;
             others.received().forget_closed();
             largest = largest.max(usage());
         }
@@ -114,11 +111,11 @@ async fn outage(days: usize, length: Duration, window: usize) {
 
 #[test]
 fn an_outage_of_a_day_has_limited_memory_and_disk_usage() {
-    // A short day, because simulated time takes real time.
+    // A short day, because each second of simulated time takes real time.
     run(outage(1, Duration::from_hours(4), 64 * 1024));
 }
 
-/// Takes more than a minute: the router checks its timers 260,000 times.
+/// Takes more than a minute: the router checks its timers in each of the 2.6 million seconds.
 #[cfg(feature = "slow-tests")]
 #[test]
 fn an_outage_of_a_month_has_limited_memory_and_disk_usage() {
