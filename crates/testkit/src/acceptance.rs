@@ -67,7 +67,7 @@ pub use self::mock::{Endpoint, HttpMock, Mock, serve};
 #[doc(hidden)]
 pub use self::network::{ClosedPort, assert_faults, assert_unreachable, deliver_until_accepted};
 #[doc(hidden)]
-pub use self::time::{is_idle, pass_time};
+pub use self::time::{pass_idle_time, pass_time};
 #[doc(hidden)]
 pub use crate::attempts::{Attempts, deliver};
 use crate::conformance::{Report, Shown};

@@ -14,10 +14,10 @@ use tidegate_router::{Handle, Health, Integration, Router, Subscription};
 use tidegate_sink::Sink;
 use tidegate_store::{MemoryLog, MemoryState, Space, StateStore};
 use tidegate_testkit::ManualClock;
-use tidegate_testkit::acceptance::{HttpMock, SinkTests, is_idle, pass_time};
+use tidegate_testkit::acceptance::{HttpMock, SinkTests, pass_idle_time};
 use tidegate_testkit::model::{CloudWatchService, LogsService};
 use tidegate_testkit::server::Server;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::client::{MockClient, SECRET, connection};
 
@@ -187,11 +187,7 @@ impl<M: Mock> Simulation<M> {
 
     /// Runs for three hours, in which everything is delivered. Returns the calls and the number of dead letters.
     pub async fn finish(self) -> (M, Vec<Call>, usize) {
-        let end = Instant::now() + Duration::from_hours(3);
-        while Instant::now() < end && !is_idle(&self.handle.snapshot().await.expect("a snapshot")) {
-            sleep(Duration::from_mins(1)).await;
-        }
-        pass_time(end.saturating_duration_since(Instant::now()), Duration::from_mins(5)).await;
+        pass_idle_time(&self.handle, Duration::from_hours(3), Duration::from_mins(5)).await;
         self.handle.stop();
         self.running.await.expect("no panic");
         assert_eq!(self.mock.violations(), [""; 0]);

@@ -8,7 +8,8 @@ use tidegate_sink::Sink;
 use tokio::time::Instant;
 
 use super::machine::{CRITICAL, HIGH, Machine, NORMAL, Process};
-use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, is_idle, pass_time, rule};
+use super::time::{is_idle, pass_time};
+use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, rule};
 use crate::Crash;
 
 impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {

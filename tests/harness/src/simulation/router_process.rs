@@ -2,15 +2,13 @@ use std::time::Duration;
 
 use tidegate_router::{Handle, Integration, Leftover, Mute, Router, RouterError, RouterErrorKind, Snapshot};
 use tidegate_testkit::Crash;
-use tidegate_testkit::acceptance::{is_idle, pass_time};
+use tidegate_testkit::acceptance::pass_idle_time;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout_at};
 
 use super::world::World;
 
 /// How long a request to the router is retried, in minutes.
 pub const RETRY_MINUTES: u64 = 5;
-const WAITING_STEP: Duration = Duration::from_secs(15);
 
 /// A process that runs the router, from its start until it stops or crashes.
 pub struct RouterProcess {
@@ -115,7 +113,7 @@ impl RouterProcess {
                 let Err(error) = request().await else { return };
                 match error.kind() {
                     RouterErrorKind::Store | RouterErrorKind::Busy => {
-                        sleep(Duration::from_secs(1)).await;
+                        tokio::time::sleep(Duration::from_secs(1)).await;
                     }
                     // Because its stores failed, the router did not start, or did not add the integration earlier.
                     // Or the mute has ended in the meantime.
@@ -143,16 +141,7 @@ impl RouterProcess {
 
     /// Waits for `time`, and skips ahead while no event waits.
     async fn wait(&self, time: Duration) {
-        let end = Instant::now() + time;
-        while Instant::now() < end {
-            let snapshot = timeout_at(end, self.snapshot()).await.ok().flatten();
-            let step = WAITING_STEP.min(end.saturating_duration_since(Instant::now()));
-            if snapshot.as_ref().is_some_and(is_idle) {
-                pass_time(step, step).await;
-            } else {
-                sleep(step).await;
-            }
-        }
+        pass_idle_time(&self.handle, time, Duration::from_secs(15)).await;
     }
 
     /// Returns whether the router has ended because its stores failed at the start. No other end is allowed.
