@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ops::Range;
+use std::str::FromStr;
 
 /// Returns whether `TIDEGATE_ALL` is set. Without it, the seeds are too few to lead to every situation.
 pub fn runs_all() -> bool {
@@ -20,7 +21,7 @@ pub fn seeds(few: u64, all: u64) -> Range<u64> {
 }
 
 /// Returns the number in an environment variable. Panics if it has other text.
-pub fn number(variable: &str) -> Option<u64> {
+pub fn number<T: FromStr>(variable: &str) -> Option<T> {
     let text = env::var(variable).ok()?;
     Some(text.parse().unwrap_or_else(|_| panic!("{variable} is `{text}`; it must be a number")))
 }

@@ -23,6 +23,7 @@ mod world;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::ops::Range;
 use std::time::Duration;
 
 use agent::Agent;
@@ -39,18 +40,19 @@ const SETTLING: Duration = Duration::from_secs(30);
 
 #[test]
 fn all_surfaces_agree_with_the_cluster() {
-    check_seeds(few_or_all("0..4", "0..200"), Plan::new, &play);
+    check_seeds(few_or_all(0..4, 0..200), Plan::new, &play);
 }
 
 #[test]
 fn the_agent_agrees_with_a_fresh_one_after_changes_of_the_cluster() {
-    check_seeds(few_or_all("0..2", "0..30"), life::Story::new, &life::play);
+    check_seeds(few_or_all(0..2, 0..30), life::Story::new, &life::play);
 }
 
-fn check_seeds<P: Debug>(default: &str, new_plan: fn(u32) -> P, judge: &impl AsyncFn(&P, bool) -> Judgement) {
-    let range = std::env::var("SEEDS").unwrap_or_else(|_| default.to_owned());
-    let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
-    let seeds = first.parse::<u32>().expect("a number")..end.parse().expect("a number");
+fn check_seeds<P: Debug>(default: Range<u32>, new_plan: fn(u32) -> P, judge: &impl AsyncFn(&P, bool) -> Judgement) {
+    let seeds = std::env::var("SEEDS").map_or(default, |range| {
+        let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
+        first.parse().expect("a number")..end.parse().expect("a number")
+    });
     let mut totals: BTreeMap<String, usize> = BTreeMap::new();
     let mut wrong = Vec::new();
     for seed in seeds.clone() {

@@ -38,6 +38,7 @@ use std::sync::Mutex;
 use plan::{DAY, HOUR};
 use player::Player;
 use tidegate_base::Random;
+use tidegate_harness::extent::number;
 use verdict::Verdict;
 
 /// The seeds that have found a bug, each with the days that show it.
@@ -52,11 +53,11 @@ const ONCE_FAILED: [(u32, RangeInclusive<u32>); 3] = [
 
 #[test]
 fn only_faults_open_issues() {
-    let first = number("TIDEGATE_SEED", 1);
-    let months = number("TIDEGATE_SEEDS", 1);
+    let first = number("TIDEGATE_SEED").unwrap_or(1);
+    let months = number("TIDEGATE_SEEDS").unwrap_or(1);
     let mut total = Verdict::default();
     for seed in first..first + months {
-        run(seed, number("FIRST_DAY", 1)..=number("DAYS", 30), &mut total);
+        run(seed, number("FIRST_DAY").unwrap_or(1)..=number("DAYS").unwrap_or(30), &mut total);
     }
     assert!(total.is_right(), "{total}");
 }
@@ -92,8 +93,4 @@ async fn play(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
     let record = player.finish(end).await;
     total.judge(&plan, &record);
     println!("seed {seed}: {} h observed; all seeds so far: {total}", record.observed / HOUR);
-}
-
-fn number(variable: &str, default: u32) -> u32 {
-    env::var(variable).map_or(default, |text| text.parse().expect(variable))
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tidegate_base::Random;
+use tidegate_harness::extent::number;
 use tidegate_mock_kurrentdb::{Cluster, Version};
 use tidegate_source_kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep};
@@ -81,7 +82,7 @@ impl Days {
 
 #[tokio::test(start_paused = true)]
 async fn a_healthy_cluster_opens_no_issue() {
-    let hours = std::env::var("HOURS").map_or(HOURS, |hours| hours.parse().expect("a number of hours"));
+    let hours = number("HOURS").unwrap_or(HOURS);
     let clock = TokioClock::new();
     let cluster = Cluster::builder().insecure().with_version(Version::V23_10).build();
     let nodes = cluster.serve().await.expect("free ports");
