@@ -4,6 +4,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock as _, ManualClock, Random};
 
+use super::backup::Branch;
 use super::cluster::Cluster;
 use super::entry::{Entry, Epoch, Guid};
 use super::node::{Endpoint, Node, Process};
@@ -230,6 +231,7 @@ fn set_running(world: &mut World, index: usize) {
     (node.process, node.started) = (Process::Running, now - UPTIME);
     (node.leader, node.epoch, node.writer, node.elections) = (Some(0), epoch, WRITTEN, 3);
     (node.committed, world.committed) = (WRITTEN, WRITTEN);
+    world.branches.insert(epoch.id, Branch { parent: Guid::default(), start: 0, committed: WRITTEN });
     let states: &[State] = match (index, node.replica) {
         (0, _) => &[State::Initializing, State::Unknown, State::PreLeader, State::Leader],
         (_, false) => &[State::Initializing, State::Unknown, State::CatchingUp, State::Follower],

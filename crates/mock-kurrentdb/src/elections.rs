@@ -65,12 +65,23 @@ impl World {
         self.elections = running;
     }
 
+    /// Lets a restarted node and the voters that wait for the same lone leader elect one of their own, if they are a majority.
+    pub(crate) fn outvote(&mut self, index: usize, lone_leader: usize) {
+        let waits = |voter: &usize| *voter != lone_leader && self.nodes[*voter].leader == Some(lone_leader);
+        let voters: Vec<usize> = self.voters().filter(waits).collect();
+        if self.can_elect(&voters) {
+            self.elect_among(&voters);
+            self.nodes[lone_leader].leader = self.nodes[index].leader;
+            self.set_state(lone_leader, State::PreReplica);
+        }
+    }
+
     /// Returns the voters of a group without a leader.
     fn candidates(&self, group: usize) -> Vec<usize> {
         let is_candidate = |voter: &usize| {
             let node = &self.nodes[*voter];
             let is_waiting = matches!(node.state, State::Unknown | State::PreReplica) && node.leader.is_none();
-            self.groups[*voter] == group && node.is_up() && is_waiting
+            self.groups[*voter] == group && node.is_up() && node.firewall.is_none() && is_waiting
         };
         self.voters().filter(is_candidate).collect()
     }

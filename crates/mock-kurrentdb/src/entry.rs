@@ -6,7 +6,7 @@ use tidegate_base::Random;
 use super::{State, Version};
 
 /// A UUID. All zeros mean none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct Guid([u8; 16]);
 
 impl Guid {

@@ -53,7 +53,8 @@ impl World {
         let is_refused = !process.listens(self.now);
         let is_starting = !is_refused && !process.runs();
         let is_slow = self.nodes[to].faults.slow.max(self.nodes[from].faults.slow) >= TIMEOUT;
-        if !self.is_connected(from, to) || self.nodes[to].is_frozen() || is_starting || is_slow {
+        let is_dropped = !self.is_connected(from, to) || self.drops_requests(from, to);
+        if is_dropped || self.nodes[to].is_frozen() || is_starting || is_slow {
             let instance = self.nodes[from].view[to].as_ref().map(|entry| entry.instance).unwrap_or_default();
             self.pending.push(Pending { until: self.now + TIMEOUT, from, to, instance });
         } else if is_refused {

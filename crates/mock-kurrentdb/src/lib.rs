@@ -31,7 +31,7 @@
 //! | | |
 //! |---|---|
 //! | processes | [`kill`](Cluster::kill), [`start`](Cluster::start), [`stop`](Cluster::stop), [`restart`](Cluster::restart), [`relocate`](Cluster::relocate), [`upgrade`](Cluster::upgrade), [`elect`](Cluster::elect), [`scavenge`](Cluster::scavenge) |
-//! | network | [`partition`](Cluster::partition), [`heal`](Cluster::heal), [`interrupt`](Cluster::interrupt), [`divert`](Cluster::divert), [`advertise`](Cluster::advertise) |
+//! | network | [`partition`](Cluster::partition), [`heal`](Cluster::heal), [`interrupt`](Cluster::interrupt), [`close_http_port`](Cluster::close_http_port), [`divert`](Cluster::divert), [`advertise`](Cluster::advertise) |
 //! | responses | [`slow`](Cluster::slow), [`hang`](Cluster::hang), [`block`](Cluster::block), [`unavailable`](Cluster::unavailable), [`forbid`](Cluster::forbid), [`recover`](Cluster::recover) |
 //! | clocks, logs | [`skew`](Cluster::skew), [`stall`](Cluster::stall), [`hang_disk`](Cluster::hang_disk), [`fall_behind`](Cluster::fall_behind), [`set_write_rate`](Cluster::set_write_rate), [`diverge`](Cluster::diverge), [`log`](Cluster::log) |
 //! | projections, subscriptions | [`fault_projection`](Cluster::fault_projection), [`stall_projection`](Cluster::stall_projection), [`set_projection_state`](Cluster::set_projection_state), [`park_messages`](Cluster::park_messages), [`stall_subscription`](Cluster::stall_subscription), [`recover_consumers`](Cluster::recover_consumers) |
@@ -71,6 +71,9 @@
 //!   `PreLeader` for 0.4 s, and sees the others as `Unknown` until they report their state. A leader without a quorum
 //!   resigns after 3 s. When a follower returns that was cut off, the same leader is elected five to eight times more.
 //! - **Restarts**: a node is unavailable for 4 to 11 s.
+//! - **Lost events**: a node with committed events that its leader lacks ends when it joins. Its next start deletes them.
+//! - **A node with the size 1** takes over if the others find it, and they stay `PreReplica`. From 26.1 on, they elect their
+//!   own leader when one of them restarts.
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod archive;
@@ -84,6 +87,7 @@ mod entry;
 mod exposition;
 mod faults;
 mod figures;
+mod firewall;
 mod gossip;
 mod grpc;
 mod host;
@@ -113,6 +117,7 @@ mod world;
 pub use backup::Backup;
 pub use builder::ClusterBuilder;
 pub use cluster::Cluster;
+pub use firewall::Firewall;
 pub use recorded::Recorded;
 pub use response::{Reply, basic, get};
 pub use serve::Nodes;

@@ -14,7 +14,7 @@ pub(crate) enum Truncation {
     /// The node detects them when it follows a leader, and ends.
     Needed,
     /// The node removes them at its next start, and ends again.
-    Pending,
+    Pending { leader: usize },
 }
 
 impl World {

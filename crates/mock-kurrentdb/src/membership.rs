@@ -47,11 +47,15 @@ impl World {
 
     /// Returns whether a leader accepts a node. It shuts down a surplus voter.
     pub(crate) fn admits(&mut self, leader: usize, index: usize) -> bool {
+        if self.runs_alone(index) && !self.nodes[index].replica {
+            return false;
+        }
         let has_room = self.nodes[index].replica || self.replicating(leader).count() < self.nodes[leader].size;
         if !has_room && !self.runs_alone(leader) {
             self.log_state(index, "THIS MEANS THAT THERE IS A SURPLUS OF NODES IN THE CLUSTER, SHUTTING DOWN.");
             self.stop(index, Duration::from_millis(500), false);
         }
+        self.nodes[index].was_rejected = !has_room && self.runs_alone(leader);
         has_room
     }
 }

@@ -6,6 +6,7 @@ use tidegate_base::Random;
 use super::archive::Upload;
 use super::cluster::Diversion;
 use super::entry::{Entry, Epoch, Guid};
+use super::firewall::Firewall;
 use super::host::Host;
 use super::log::Truncation;
 use super::recorded::Replayed;
@@ -93,6 +94,7 @@ pub(crate) struct Faults {
 
 /// A node.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Node {
     pub(crate) endpoint: Endpoint,
     pub(crate) version: Version,
@@ -117,6 +119,8 @@ pub(crate) struct Node {
     pub(crate) lost: Vec<Option<DateTime<Utc>>>,
     /// Whether it resigned, and so loses the next election.
     pub(crate) resigned: bool,
+    /// Whether its former process has waited for a leader with the size 1.
+    pub(crate) was_rejected: bool,
     pub(crate) elections: u64,
     pub(crate) instance: Guid,
     pub(crate) writer: i64,
@@ -150,6 +154,7 @@ pub(crate) struct Node {
     /// The lines that it has logged.
     pub(crate) log: Vec<String>,
     pub(crate) faults: Faults,
+    pub(crate) firewall: Option<Firewall>,
     pub(crate) host: Host,
     pub(crate) random: Random,
 }
@@ -173,6 +178,7 @@ impl Node {
             without_quorum_since: None,
             lost: Vec::new(),
             resigned: false,
+            was_rejected: false,
             elections: 0,
             instance: Guid::new(&mut random),
             writer: 0,
@@ -196,6 +202,7 @@ impl Node {
             certificate_expiry: None,
             log: Vec::new(),
             faults: Faults::default(),
+            firewall: None,
             host: Host::new(version),
             random,
         }

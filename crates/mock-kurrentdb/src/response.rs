@@ -9,6 +9,7 @@ use http::{Method, Request, Response};
 
 use super::State;
 use super::exposition::{self, Format};
+use super::firewall::Firewall;
 use super::node::{HttpFault, Process};
 use super::world::World;
 use super::{Version, connectors, consumers, json, license, projections};
@@ -52,6 +53,9 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
     let node = &world.nodes[index];
     if let Some(recorded) = &node.faults.recorded {
         return recorded.reply(request);
+    }
+    if node.firewall.is_some_and(Firewall::drops_clients) {
+        return Reply::Hangs;
     }
     if !node.process.listens(world.now) {
         return Reply::Refused;

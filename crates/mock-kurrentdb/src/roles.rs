@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use super::State;
-use super::entry::{Epoch, Guid};
 use super::log::Truncation;
 use super::workload::Workload;
 use super::world::World;
+use super::{State, Version};
 
 /// The speed of a node that catches up, in bytes per second.
 pub(crate) const CATCH_UP_RATE: i64 = 64 * 1024 * 1024;
@@ -59,7 +58,8 @@ impl World {
     }
 
     fn check_quorum(&mut self, index: usize, lost: &[usize]) {
-        let connected = self.voters().filter(|voter| !lost.contains(voter)).count();
+        let replicates = |voter: &usize| *voter == index || !(lost.contains(voter) || self.runs_alone(*voter));
+        let connected = self.voters().filter(replicates).count();
         if connected >= self.quorum(index) {
             self.nodes[index].without_quorum_since = None;
             return;
@@ -107,7 +107,7 @@ impl World {
                 self.set_state(index, State::Follower);
             }
             State::PreLeader if lasted(BECOMING_LEADER) => self.lead(index),
-            State::Leader if self.sees_newer_leader(index) => self.step_down(index),
+            State::Leader if !self.runs_alone(index) && self.sees_newer_leader(index) => self.step_down(index),
             State::ResigningLeader if lasted(RESIGNING) => {
                 self.nodes[index].resigned = true;
                 self.step_down(index);
@@ -129,9 +129,12 @@ impl World {
         if let Some(leader) = found {
             let state = if node.replica { State::PreReadOnlyReplica } else { State::PreReplica };
             let was_cut_off = node.state == State::PreReplica && node.for_at_least(CUT_OFF, self.now);
+            let outvotes = node.was_rejected && node.state == State::DiscoverLeader && node.version >= Version::V26_1;
             self.nodes[index].leader = Some(leader);
             self.set_state(index, state);
-            if was_cut_off {
+            if outvotes && self.runs_alone(leader) {
+                self.outvote(index, leader);
+            } else if was_cut_off {
                 self.repeat_elections();
             }
         } else if node.state == State::DiscoverLeader && node.for_at_least(DISCOVERING, self.now) {
@@ -145,14 +148,12 @@ impl World {
         if self.nodes[leader].state != State::Leader || !self.admits(leader, index) {
             return;
         }
-        let (head, epoch) = (self.nodes[leader].writer, self.nodes[leader].epoch);
-        if self.nodes[index].truncation == Truncation::Needed {
-            self.log_truncation_needed(index, self.nodes[index].writer - OWN_EVENTS);
-            self.nodes[index].truncation = Truncation::Pending;
+        if self.nodes[index].truncation == Truncation::Needed || self.has_lost_events(index, leader) {
+            self.log_truncation_needed(index, (self.nodes[index].writer - OWN_EVENTS).max(0));
+            self.nodes[index].truncation = Truncation::Pending { leader };
             return self.stop(index, TRUNCATING, false);
         }
-        self.nodes[index].writer = self.nodes[index].writer.min(head);
-        self.nodes[index].epoch = epoch;
+        self.truncate(index, leader);
         // A read-only replica does not report that it is behind.
         let state = if self.nodes[index].replica { State::ReadOnlyReplica } else { State::CatchingUp };
         self.set_state(index, state);
@@ -170,11 +171,8 @@ impl World {
             self.consumers.restart();
             self.workload.iter_mut().for_each(Workload::restart);
         }
-        self.adopt_log(index);
-        let node = &mut self.nodes[index];
-        let number = node.epoch.number + 1;
-        node.epoch = Epoch { position: node.writer, number, id: Guid::new(&mut node.random) };
-        node.resigned = false;
+        self.begin_epoch(index);
+        self.nodes[index].resigned = false;
         self.set_state(index, State::Leader);
     }
 

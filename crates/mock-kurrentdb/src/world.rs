@@ -1,9 +1,11 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 
 use super::State;
+use super::backup::Branch;
 use super::builder::Settings;
 use super::connectors::Connectors;
 use super::consumers::Consumers;
@@ -52,6 +54,8 @@ pub(crate) struct World {
     /// The end of the committed events, and the bytes of those that were lost.
     pub(crate) committed: i64,
     pub(crate) lost: i64,
+    /// The parts of all logs, by the ID of their epoch.
+    pub(crate) branches: BTreeMap<Guid, Branch>,
     pub(crate) random: Random,
 }
 
@@ -75,6 +79,7 @@ impl World {
             license: None,
             committed: 0,
             lost: 0,
+            branches: BTreeMap::new(),
             random,
         }
     }
@@ -173,8 +178,9 @@ impl World {
 
     /// Starts gossip. The view contains the node itself and the configured addresses.
     fn begin(&mut self, index: usize) {
-        if self.nodes[index].truncation == Truncation::Pending {
+        if let Truncation::Pending { leader } = self.nodes[index].truncation {
             self.nodes[index].truncation = Truncation::None;
+            self.truncate(index, leader);
             self.log_truncated(index);
             return self.end(index);
         }
