@@ -31,7 +31,7 @@ const VOLUMES: usize = 6;
 const NOTIFIERS: u64 = 4;
 
 pub(crate) fn variable(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect("a whole number"))
+    tidegate_harness::extent::number(name).unwrap_or(default)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -115,7 +115,7 @@ fn cluster_name(number: usize) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn accepted_notifications_outlive_an_immediate_kill() {
-    let seed = std::env::var("TIDEGATE_SEED").map_or(7, |text| text.parse().expect("a whole number"));
+    let seed = tidegate_harness::extent::number("TIDEGATE_SEED").unwrap_or(7);
     println!("TIDEGATE_SEED={seed}");
     let mut random = Random::seeded(seed);
     let (slack, site, feed) = start().await;
