@@ -1,10 +1,12 @@
-//! Finds the text of the guide. `issues.md` is a link to the page of the manual, and a copy in the published package.
+//! Finds the pages of the guide. Each is a link to a page of the manual, and a copy in the published package.
 
 fn main() -> std::io::Result<()> {
-    let text = std::fs::read_to_string("issues.md")?;
-    // Without symbolic links, as on Windows, Git writes the target of the link into the file.
-    let path = if text.contains('\n') { "issues.md" } else { &text };
-    println!("cargo::rustc-env=GUIDE_PATH={path}");
-    println!("cargo::rerun-if-changed=issues.md");
+    for (variable, file) in [("GUIDE_PATH", "issues.md"), ("RECOVERY_PATH", "recover-a-cluster.md")] {
+        let text = std::fs::read_to_string(file)?;
+        // Without symbolic links, as on Windows, Git writes the target of the link into the file.
+        let path = if text.contains('\n') { file } else { &text };
+        println!("cargo::rustc-env={variable}={path}");
+        println!("cargo::rerun-if-changed={file}");
+    }
     Ok(())
 }

@@ -7,12 +7,16 @@ pub(crate) mod responses;
 pub(crate) mod samples;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tidegate_event::{ClusterSize, ClusterState, ClusterViews, Event, NodeState, Resource, Signal, SizeSource};
 
 pub use self::history::ClusterHistory;
 use self::responses::{Response, Responses, is_live_leader, reported};
 use crate::Inputs;
+
+/// How long a node must report itself as the leader to prove that it accepts writes. Without a majority, it steps down within 6 s.
+pub const LEADER_PROOF: Duration = Duration::from_secs(15);
 
 /// Pairs each gossip round with the state of its cluster.
 ///
@@ -95,7 +99,8 @@ pub fn cluster_state(views: &ClusterViews, size: ClusterSize, members: Vec<NodeS
     let mut state = ClusterState::default();
     state.leaders = leaders::find(&responses, size.cap(size.voters));
     state.is_leader_disputed = reported(&responses.all, is_live_leader).len() > 1;
-    state.nodes = nodes::list(&responses, members, !state.leaders.is_empty());
+    let has_leader = !state.leaders.is_empty() || responses.all.iter().any(Response::leads);
+    state.nodes = nodes::list(&responses, members, has_leader);
     state.size = size;
     for reporter in &responses.all {
         let lost = responses.all.iter().filter(|other| reporter.lists_as_dead(other.own));

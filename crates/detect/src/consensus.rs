@@ -60,6 +60,7 @@ const BRIEF: i64 = 5_000;
 /// - it cannot be read, or others list it as dead,
 /// - it is cut off from some or all other nodes,
 /// - it has no leader, does not list itself, or stays in a state that should last for seconds,
+/// - it stays the leader, but lists no majority as its followers,
 /// - it rebuilds its index, or its writer has been blocked for 20 s.
 ///
 /// If no node has a fault, the cluster has an issue for different views, several leaders or a wrong number of voting
@@ -79,7 +80,7 @@ const BRIEF: i64 = 5_000;
 /// rounds, and ends after [`ROUNDS_TO_RECOVER`](Self::ROUNDS_TO_RECOVER) rounds without it.
 ///
 /// [`availability`](Self::availability) returns a second detector, `cluster-unavailable`. Its rounds are bad if no node can
-/// be read, there is no leader with a majority of the voting members, or there are several. It opens at once if a
+/// be read, no node leads a majority or stays the leader, or several nodes lead. It opens at once if a
 /// write has waited for 20 s without any commit.
 #[derive(Debug)]
 pub struct ClusterConsensus {
@@ -218,7 +219,7 @@ impl ClusterConsensus {
             Focus::Availability if assessed.check.commits.stop().is_some() => {
                 Opening { span: Span { count: 1, milliseconds: 0 }, ..opening }
             }
-            Focus::Availability => opening,
+            Focus::Availability => Opening { is_allowed: !assessed.awaits_proof, ..opening },
             Focus::Nodes if subject.part.is_some() => Opening { span: SetupWarning::span(subject), ..opening },
             Focus::Nodes => {
                 let may_converge = match &subject.node {
@@ -263,7 +264,9 @@ impl ClusterConsensus {
             let verdict = match check.commits {
                 _ if check.is_outage() => Verdict::Bad(alerts.of_outage()),
                 Commits::Undecided => return BTreeMap::new(),
-                _ if state.lone_leader.is_some() => Verdict::Good(format!("{} leads alone.", list(&state.leaders))),
+                _ if state.lone_leader.is_some() => {
+                    Verdict::Good(format!("{} stays the leader, but shows no majority.", list(&state.leaders)))
+                }
                 Commits::Seen => Verdict::Good(format!("The cluster commits writes. {}", check.availability.cause())),
                 _ => Verdict::Good(check.availability.cause()),
             };
@@ -279,6 +282,10 @@ impl ClusterConsensus {
             let Some(node) = subject.node.as_ref().filter(is_healthy) else { continue };
             let verdict = match check.recovery(node) {
                 Some(cause) => Verdict::Good(cause),
+                // A load balancer is polled as a node only while no member can be read.
+                None if state.setup.configured.contains(node) && state.nodes.iter().all(|one| one.name != *node) => {
+                    Verdict::Good(format!("tidegate no longer polls {node} as a node."))
+                }
                 // The other nodes drop a dead member from their views after 30 minutes.
                 None if check.is_incomplete() => Verdict::Bad(alerts.of_node(node, &NodeFault::Missing)),
                 None => continue,

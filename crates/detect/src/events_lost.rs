@@ -1,25 +1,29 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 use tidegate_event::figure::{bytes, time};
-use tidegate_event::{ClusterChange, Event, EventLoss, IssueEvent, IssueKey, Name, Resource, Severity, Signal};
+use tidegate_event::{
+    ClusterChange, ClusterState, Event, EventLoss, IssueEvent, IssueKey, Name, Resource, Severity, Signal,
+};
 
 use crate::consensus::list;
 use crate::figure::capitalized;
-use crate::safeguard::{MANUAL, keep_copies};
+use crate::kinds::commands::RECOVERY;
+use crate::safeguard::{for_lone_leader, keep_copies};
 use crate::{ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails};
 
 /// The `events-lost` detector: reports each [loss of committed events](EventLoss) that the source of a cluster confirms.
 ///
 /// - **Opens** once for each loss.
-/// - **Closes** only when a person closes it, because new writes repair nothing.
+/// - **Closes** when a person closes it, because new writes repair nothing. It also closes when the issue of a later loss, with
+///   at least its severity, replaces it.
 /// - **Severity**: critical, or a warning if all voting nodes are new, as after a migration.
 #[derive(Debug, Default)]
 pub struct EventsLost {
     severity: Option<Severity>,
     remedy: Option<Name>,
     rounds: ClusterRounds,
-    open: BTreeSet<Resource>,
+    open: BTreeMap<Resource, Severity>,
 }
 
 impl EventsLost {
@@ -45,18 +49,41 @@ impl EventsLost {
 
     fn round(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
         let ClusterRound { views, state, .. } = round;
-        let resource = |loss: &EventLoss| views.resource.clone().with_part(format!("epoch {:.8}", loss.epoch));
-        if state.changes.contains(&ClusterChange::EventsLost) {
-            self.open.extend(state.losses.last().map(resource));
-        }
-        for loss in state.losses.iter().filter(|loss| self.open.contains(&resource(loss))) {
-            let condition = Condition::Met(self.details(&views.resource, loss));
-            findings.push(Finding::new(IssueKey::new(Self::KIND, resource(loss)), condition, views.at));
+        let is_confirmed = state.changes.contains(&ClusterChange::EventsLost);
+        let mut copies = BTreeSet::new();
+        for (index, loss) in state.losses.iter().enumerate() {
+            // An issue inherits the copies of the earlier losses, because it may have replaced their issues.
+            copies.extend(loss.copies.iter().cloned());
+            let key = IssueKey::new(Self::KIND, views.resource.clone().with_part(format!("epoch {:.8}", loss.epoch)));
+            let is_new = is_confirmed && index + 1 == state.losses.len();
+            if !is_new && !self.open.contains_key(key.resource()) {
+                continue;
+            }
+            let details = self.details(&key, loss, &Vec::from_iter(copies.clone()), state);
+            self.open.insert(key.resource().clone(), details.severity);
+            findings.push(Finding::new(key.clone(), Condition::Met(details), views.at));
+            if is_new {
+                self.replace_earlier(key.resource(), views.at, findings);
+            }
         }
     }
 
-    fn details(&self, cluster: &Resource, loss: &EventLoss) -> IssueDetails {
-        let EventLoss { leader, from, to, copies, .. } = loss;
+    /// Closes the other issues of a cluster, except those with a higher severity than the `latest` one.
+    fn replace_earlier(&mut self, latest: &Resource, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        let (cluster, highest) = (latest.without_part(), self.open.get(latest).copied());
+        let is_replaced = |other: &Resource, severity: &mut Severity| {
+            other != latest && other.without_part() == cluster && Some(*severity) <= highest
+        };
+        for (earlier, _) in self.open.extract_if(.., is_replaced) {
+            let cause =
+                "Replaced by the issue about a later loss. tidegate has not seen these events return.".to_owned();
+            let condition = Condition::Cleared { cause, evidence: Vec::new() };
+            findings.push(Finding::new(IssueKey::new(Self::KIND, earlier), condition, at));
+        }
+    }
+
+    fn details(&self, key: &IssueKey, loss: &EventLoss, copies: &[Name], state: &ClusterState) -> IssueDetails {
+        let EventLoss { leader, from, to, .. } = loss;
         let severity = self.severity.unwrap_or(Severity::Critical);
         let (severity, statement, doubt) = if loss.may_be_migration {
             let doubt =
@@ -68,10 +95,10 @@ impl EventsLost {
         let (holders, first_step) = if copies.is_empty() {
             (
                 "No known node has more events than the leader.".to_owned(),
-                format!("To restore the events from a copy or a backup, follow {MANUAL}."),
+                format!("To restore the events from a copy or a backup, follow {RECOVERY}."),
             )
         } else {
-            (format!("{} may still have the events.", list(copies)), keep_copies(copies))
+            (format!("{} may still have lost events.", list(copies)), keep_copies(copies))
         };
         let cause = format!(
             "At least {} of the log are missing: {leader} began to lead at position {from}, but position {to} was committed. \
@@ -79,11 +106,13 @@ impl EventsLost {
             bytes(to.saturating_sub(*from) as f64),
             time(loss.last_seen_at),
         );
-        let last_step =
-            self.remedy.as_deref().unwrap_or("This issue stays open until you close it: `tidegate close events-lost`");
-        IssueDetails::new(severity, capitalized(&format!("{cluster} {statement}")))
+        // The ID has the cluster and the epoch, so the command closes no other loss when it runs later or twice.
+        let close = || format!("This issue stays open until you close it: `tidegate close {}`", key.id());
+        let last_step = self.remedy.as_deref().map_or_else(close, str::to_owned);
+        let steps: Vec<String> = for_lone_leader(state).into_iter().chain([first_step, last_step]).collect();
+        IssueDetails::new(severity, capitalized(&format!("{} {statement}", key.resource().without_part())))
             .with_cause(cause)
-            .with_remedy(format!("{first_step} {last_step}"))
+            .with_remedy(steps.join(" "))
     }
 }
 
@@ -102,9 +131,9 @@ impl Detector for EventsLost {
         }
         match signal {
             Signal::Event(Event::Issue(issue)) if **issue.key.kind() == *Self::KIND && !issue.is_closed() => {
-                self.open.insert(issue.key.resource().clone());
+                self.open.insert(issue.key.resource().clone(), issue.severity);
             }
-            Signal::Retired { resource, .. } => self.open.retain(|open| !resource.covers(open)),
+            Signal::Retired { resource, .. } => self.open.retain(|open, _| !resource.covers(open)),
             _ => {}
         }
     }

@@ -6,7 +6,7 @@ use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, S
 
 pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
-pub use crate::cluster::{ClusterHistory, cluster_state};
+pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
 pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
 pub use crate::consumer_reading::{
     Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT, ProjectionReading, SubscriptionReading,
@@ -30,9 +30,9 @@ pub use crate::uncovered::Uncovered;
 pub use crate::variation::{Variation, issue_resources};
 use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 
-/// The advice for nodes whose start would erase events.
+/// The advice for clusters in which the start of a node can erase events or end the writes.
 pub mod safeguard {
-    pub use crate::safeguard::{for_members, for_nodes, has_changed};
+    pub use crate::safeguard::{for_copies, for_members, has_changed};
 }
 
 /// The cause with which the issues of a cluster close when the source follows another one.

@@ -112,6 +112,13 @@ impl<'a> Target<'a> {
         if port.is_some() { self.post("/admin/scavenge") } else { "POST /admin/scavenge".to_owned() }
     }
 
+    /// Returns the sentence that follows each advice to restart the node. A restart can end the writes while another node has a fault.
+    pub(crate) fn check_restart(&self) -> String {
+        let cluster = self.resource.cluster.as_deref().map(|name| format!(" --cluster {}", shell_word(name)));
+        let node = shell_word(self.resource.node.as_deref().unwrap_or("localhost:2113"));
+        format!("Before the restart, run `tidegate health{} --ok-to-stop {node}`.", cluster.unwrap_or_default())
+    }
+
     /// Returns the part of the resource, such as a mount point, as a word for a shell.
     pub(crate) fn part(&self) -> Option<String> {
         self.resource.part.as_deref().map(shell_word)

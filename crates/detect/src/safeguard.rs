@@ -1,14 +1,11 @@
-//! The advice for nodes whose start would erase events. It replaces all other advice about them.
+//! The advice for clusters in which the start of a node can erase events or end the writes. It replaces other advice.
 
 use tidegate_event::internal::{Kind, is_name_of, node_names};
 use tidegate_event::{ClusterState, IssueKey, Name};
 
 use crate::ClusterConsensus;
 use crate::consensus::list;
-use crate::kinds::commands::STATUS;
-use crate::remedy::plain_name;
-
-pub(crate) const MANUAL: &str = "\"Recover a cluster\" in the manual";
+use crate::kinds::commands::{RECOVERY, STATUS};
 
 /// Returns whether the advice differs between two states.
 pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
@@ -17,62 +14,62 @@ pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
 
 /// Returns the advice about the members, the dead seeds and the outdated addresses; `None` if all may start.
 pub fn for_members(state: &ClusterState) -> Option<String> {
-    for_nodes(state, state.nodes.iter().map(|node| &node.name).chain(&state.size.suspects).chain(&state.setup.outdated))
-        .or_else(|| state.lone_leader.as_ref().map(keep_stopped))
+    let names = state.nodes.iter().map(|node| &node.name).chain(&state.size.suspects).chain(&state.setup.outdated);
+    join(for_lone_leader(state), for_copies(state, names))
 }
 
-/// Returns the advice about some nodes, under any of their names; `None` if they may start.
-pub fn for_nodes<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a Name>) -> Option<String> {
-    let copies = state.last_copies();
-    if copies.is_empty() && state.lone_leader.is_none() {
-        return None;
-    }
+/// Returns the advice for the nodes, under any of their names, that may have the last copy of lost events.
+pub fn for_copies<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a Name>) -> Option<String> {
     let names: Vec<&Name> = names.into_iter().collect();
     let is_named = |node: &&Name| names.iter().any(|name| is_name_of(name, node));
-    let copies: Vec<Name> = copies.into_iter().filter(is_named).cloned().collect();
-    if !copies.is_empty() {
-        return Some(keep_copies(&copies));
-    }
-    let leader = state.lone_leader.as_ref()?;
-    // Any other name, such as that of a machine, may be the leader's.
-    let is_other =
-        |name: &&Name| state.removed.contains(name) || state.resolve(name).is_some_and(|node| node.name != *leader);
-    names.iter().any(is_other).then(|| keep_stopped(leader))
+    let copies: Vec<Name> = state.last_copies().into_iter().filter(is_named).cloned().collect();
+    (!copies.is_empty()).then(|| keep_copies(&copies))
 }
 
 /// Returns the remedy that replaces that of a built-in issue.
 pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String> {
-    let kind = Kind::of(issue)?.name;
     let resource = issue.resource();
-    match (kind, &resource.node, &resource.part) {
-        (_, Some(_), _) => for_nodes(state, node_names(issue)),
-        (ClusterConsensus::KIND, _, None) => for_members(state),
-        (ClusterConsensus::UNAVAILABLE, ..) => {
-            let Some(leader) = &state.lone_leader else {
-                let advice = for_nodes(state, node_names(issue))?;
-                return Some(format!("{advice} To end the outage, check only the other nodes: {STATUS}."));
+    match (Kind::of(issue)?.name, &resource.node, &resource.part) {
+        (_, Some(_), _) => {
+            // Any other name, such as that of a machine, may be the leader's.
+            let is_other_voter = |name: &Name| {
+                let node = state.resolve(name);
+                state.removed.contains(name)
+                    || node.is_some_and(|node| !node.is_read_only && !state.leaders.contains(&node.member))
             };
-            let advice = for_members(state)?;
-            let leader = plain_name(leader);
-            Some(format!("Check the server and the disk of {leader}, and start only that node: {STATUS}. {advice}"))
+            let advice = for_lone_leader(state).filter(|_| node_names(issue).any(is_other_voter));
+            join(advice, for_copies(state, node_names(issue)))
         }
+        (ClusterConsensus::KIND, _, None) => for_members(state),
+        (ClusterConsensus::UNAVAILABLE, ..) if state.leaders.len() < 2 => for_copies(state, node_names(issue))
+            .map(|advice| format!("{advice} To end the outage, check only the other nodes: {STATUS}.")),
         _ => None,
     }
 }
 
-pub(crate) fn keep_copies(nodes: &[Name]) -> String {
-    let (its, it) = if nodes.len() == 1 { ("its", "It") } else { ("each node's", "Each") };
+pub(crate) fn for_lone_leader(state: &ClusterState) -> Option<String> {
+    state.lone_leader.as_ref().map(|_| check_size(&state.leaders))
+}
+
+/// Returns the advice for leaders without a visible majority. The gossip does not show which of the two causes applies.
+pub(crate) fn check_size(leaders: &[Name]) -> String {
+    let one_of = if leaders.len() > 1 { "one of " } else { "" };
     format!(
-        "Stop {}, disable {its} automatic restart, and copy {its} data directory. {it} may have the last copy of lost events, \
-         and erases them when it starts. Then follow {MANUAL}.",
+        "Start or restart no node yet. If {one_of}{} runs with `ClusterSize=1`, follow {RECOVERY}. Otherwise check port 2113 \
+         between the nodes.",
+        list(leaders)
+    )
+}
+
+pub(crate) fn keep_copies(nodes: &[Name]) -> String {
+    let (its, it) = if nodes.len() == 1 { ("its", "It") } else { ("their", "Each") };
+    format!(
+        "Disable the automatic restart of {}, and copy {its} data and index directories before {its} next start. {it} may \
+         have the last copy of lost events, which a start can erase. Then follow {RECOVERY}.",
         list(nodes)
     )
 }
 
-fn keep_stopped(leader: &Name) -> String {
-    let leader = plain_name(leader);
-    format!(
-        "Keep all nodes except {leader} stopped until they have a copy of its data directory. It has led alone, as with \
-         ClusterSize=1, so they could elect a leader without its new events. Follow {MANUAL}."
-    )
+fn join(first: Option<String>, second: Option<String>) -> Option<String> {
+    first.into_iter().chain(second).reduce(|first, second| format!("{first} {second}"))
 }

@@ -25,7 +25,7 @@ use crate::{ClusterViews, Name, Sample, Signal};
 pub struct ClusterState {
     /// The number of voting nodes that the cluster should have.
     pub size: ClusterSize,
-    /// The members that lead a majority, by their names in the views. More than one is a fault.
+    /// The members that lead a majority or stay the leader, by their names in the views. More than one is a fault.
     pub leaders: Vec<Name>,
     /// Whether the views name different leaders, with or without a majority.
     pub is_leader_disputed: bool,
@@ -41,7 +41,8 @@ pub struct ClusterState {
     pub changes: Vec<ClusterChange>,
     /// The differences between the configuration and the cluster.
     pub setup: ClusterSetup,
-    /// The member that has accepted writes without the other voting nodes. It stays set until a leader has followers again.
+    /// The node that stays the leader, although it lists no majority as its followers. It may run with `ClusterSize=1`, or a
+    /// firewall may block the gossip.
     pub lone_leader: Option<Name>,
     /// The latest losses of committed events, oldest first. The last one may still await its [confirmation](ClusterChange::EventsLost).
     pub losses: Vec<EventLoss>,
@@ -132,7 +133,7 @@ impl ClusterState {
         })
     }
 
-    /// Returns the leader, if exactly one node leads a majority.
+    /// Returns the leader, if there is exactly one.
     pub fn leader(&self) -> Option<&NodeState> {
         let [leader] = self.leaders.as_slice() else { return None };
         self.nodes.iter().find(|node| node.member == *leader)
@@ -144,6 +145,16 @@ impl ClusterState {
             self.nodes.iter().take(*index).all(|earlier| earlier.member != node.member)
         };
         self.nodes.iter().enumerate().filter(is_first).map(|(_, node)| node).filter(|node| !node.is_read_only)
+    }
+
+    /// Returns whether a node lists itself as the leader, but no majority of the voting nodes as its followers.
+    pub fn lacks_majority(&self, node: &NodeState) -> bool {
+        let voters = match self.size.of_leader.filter(|size| *size > 1).unwrap_or(self.size.voters) {
+            // The size of a survivor is not that of its cluster. An even number of addresses probably includes a replica.
+            1 if self.size.source != SizeSource::Configured => self.voters().count().saturating_sub(1) | 1,
+            voters => voters,
+        };
+        node.followers.is_some_and(|followers| followers < voters / 2)
     }
 
     /// Returns the nodes that may have the last copy of lost events, including those that are no longer members.

@@ -1,6 +1,7 @@
 //! The guide to the issues that tidegate detects, as HTML and as text for a terminal.
 //!
-//! The text is the page `docs/issues.md` of the manual. It has a section for each kind of issue.
+//! The text is the page `docs/issues.md` of the manual. It has a section for each kind of issue. The page "Recover a cluster"
+//! follows, because remedies refer to it and `cargo install` installs no manual.
 //!
 //! ```
 //! assert!(tidegate_guide::kinds().any(|kind| kind == "disk-usage"));
@@ -13,6 +14,9 @@ mod markdown;
 mod terminal;
 
 const PAGE: &str = include_str!(concat!("../", env!("GUIDE_PATH")));
+const RECOVERY_PAGE: &str = include_str!(concat!("../", env!("RECOVERY_PATH")));
+/// The name of the page "Recover a cluster", for [`section`] and as the `id` of its heading.
+pub const RECOVERY: &str = "recover-a-cluster";
 
 /// Returns the kinds of issue, in the order of their sections.
 pub fn kinds() -> impl Iterator<Item = &'static str> {
@@ -24,15 +28,20 @@ pub fn introduction() -> String {
     terminal::render(introduction_source())
 }
 
-/// Returns the section on a kind of issue as text for a terminal; `None` for an unknown kind.
+/// Returns the section on a kind of issue, or the page [`RECOVERY`], as text for a terminal; `None` for an unknown name.
 ///
 /// Lines have at most 80 characters, except for commands and tables.
 pub fn section(kind: &str) -> Option<String> {
+    if kind == RECOVERY {
+        return Some(terminal::render(RECOVERY_PAGE));
+    }
     let (_, source) = sections().find(|(known, _)| *known == kind)?;
-    Some(format!("{kind}\n\n{}", terminal::render(source)))
+    // Each loss needs that page.
+    let recovery = if kind == "events-lost" { format!("\n{}", terminal::render(RECOVERY_PAGE)) } else { String::new() };
+    Some(format!("{kind}\n\n{}{recovery}", terminal::render(source)))
 }
 
-/// Returns the whole guide as HTML, without a title. The `id` of each `h2` element is its kind of issue.
+/// Returns the whole guide as HTML, without a title. The `id` of each `h2` element is its kind of issue, or [`RECOVERY`].
 ///
 /// Links to other pages of the manual are replaced by the names of their files.
 pub fn html() -> String {
@@ -51,6 +60,7 @@ fn render<I: Iterator<Item = pulldown_cmark::Event<'static>>>(parse: impl Fn(&'s
         html.extend(["<h2 id=\"", kind, "\">", kind, "</h2>\n"]);
         pulldown_cmark::html::push_html(&mut html, parse(source));
     }
+    pulldown_cmark::html::push_html(&mut html, parse(RECOVERY_PAGE).map(markdown::as_section));
     html
 }
 
@@ -79,6 +89,15 @@ mod tests {
             let id = link.strip_prefix('#').unwrap_or("a page");
             assert!(html.contains(&format!("<h2 id=\"{id}\">")), "{link}");
         }
+    }
+
+    #[test]
+    fn the_recovery_page_is_complete() {
+        let page = section(RECOVERY).expect("the page");
+        assert!(["Index", "MaxTruncation", "> truncate.chk"].iter().all(|word| page.contains(word)), "{page}");
+        assert!(section("events-lost").expect("a section").ends_with(&page));
+        assert!(section("log-truncation").expect("a section").contains("recover-a-cluster`)"));
+        assert!(!page.contains("docs/"), "all its links stay in the guide: {page}");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use pulldown_cmark::{Event, Tag, TagEnd};
 
-use crate::markdown;
+use crate::{RECOVERY, markdown};
 
 /// The longest line of a paragraph, in characters.
 const WIDTH: usize = 80;
@@ -92,7 +92,9 @@ impl Writer {
     fn end_link(&mut self) {
         let Some((target, start)) = self.link.take() else { return };
         let target = target.trim_start_matches('#');
-        if self.text.get(start..).is_some_and(|text| text.trim_matches('`') != target) {
+        if target == RECOVERY {
+            self.text.extend([" (`tidegate guide ", RECOVERY, "`)"]);
+        } else if self.text.get(start..).is_some_and(|text| text.trim_matches('`') != target) {
             self.text.extend([" (see ", target, ")"]);
         }
     }

@@ -44,8 +44,8 @@ fn config(webhook: &str, random: &mut Random) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn many_reloads_lose_and_repeat_nothing() {
-    let seed = std::env::var("TIDEGATE_SEED").map_or(7, |text| text.parse().expect("a whole number"));
-    let reloads = std::env::var("TIDEGATE_RELOADS").map_or(RELOADS, |text| text.parse().expect("a whole number"));
+    let seed = tidegate_harness::extent::number("TIDEGATE_SEED").unwrap_or(7);
+    let reloads = tidegate_harness::extent::number("TIDEGATE_RELOADS").unwrap_or(RELOADS);
     println!("TIDEGATE_SEED={seed}");
     let mut random = Random::seeded(seed);
     let webhook = WebhookReceiver::new([SIGNING_SECRET]);

@@ -17,4 +17,7 @@ pub(crate) struct CloseArgs {
     /// Close all stale issues that match, if there are several
     #[arg(long)]
     pub(crate) all: bool,
+    /// Treat NAME as an integration, and never close an issue that matches it
+    #[arg(long, conflicts_with_all = ["by", "all"])]
+    pub(crate) integration: bool,
 }

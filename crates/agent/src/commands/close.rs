@@ -10,6 +10,7 @@ use crate::run::requests::close::Request;
 pub(crate) async fn run(args: CloseArgs, context: &Context) -> Result<String, Failure> {
     let only_issues = args.all || args.by.is_some();
     let author = args.by.unwrap_or_else(login_name);
-    let request = Request { words: args.words.join(" "), author, all: args.all, only_issues };
+    let words = args.words.join(" ");
+    let request = Request { words, author, all: args.all, only_issues, only_integration: args.integration };
     query::run(&args.state, requests::Request::Close(request), context).await
 }

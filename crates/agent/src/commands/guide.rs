@@ -14,7 +14,7 @@ pub(crate) fn run(kind: Option<&str>, registry: &Registry) -> Result<String, Fai
         if registry.issue_kinds().contains(&kind) {
             return Failure::Failed(format!("the guide has no section on `{kind}`; see the remedy in the alert"));
         }
-        let nearest = text::nearest(kind, tidegate_guide::kinds());
+        let nearest = text::nearest(kind, tidegate_guide::kinds().chain([tidegate_guide::RECOVERY]));
         let suggestion = nearest.map(|nearest| format!("; did you mean `{nearest}`?")).unwrap_or_default();
         let kind = kind.escape_debug();
         Failure::Usage(format!("unknown kind of issue `{kind}`{suggestion}\n\nKinds of issue:\n{}", list()))

@@ -24,8 +24,10 @@ use crate::run::requests::clusters::{self, Report};
 
 /// Enough for two rounds of gossip, even if a node does not respond.
 const DURATION: Duration = Duration::from_secs(11);
+/// The further time for a leader that shows no majority. It needs 15 s to prove that it stays the leader.
+const PROOF_TIME: Duration = Duration::from_secs(9);
 const UNKNOWN_HISTORY: &str = "Only a running agent can detect lost events. If the running nodes were restored or have lost their \
-                               data, copy the data directory of a stopped node before it starts.";
+                               data, copy the data and index directories of a stopped node before it starts.";
 
 pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, Failure> {
     let read = if args.addresses.is_empty() { read_file } else { address::read };
@@ -129,8 +131,12 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     )
     .await;
     let (inspection, state) = inspection.unwrap_or_default();
+    let lacks_majority = state.nodes.iter().any(|node| state.lacks_majority(node));
+    if lacks_majority {
+        sleep(PROOF_TIME).await;
+    }
     let mut advice = inspection.advice;
-    if state.leader().is_some() && state.voters().any(|node| !node.is_alive()) {
+    if (state.leader().is_some() || lacks_majority) && state.voters().any(|node| !node.is_alive()) {
         advice.push(UNKNOWN_HISTORY.to_owned());
     }
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)

@@ -66,6 +66,21 @@ pub(crate) struct Tools {
 }
 
 impl Tools {
+    /// Creates the tools of a running router without integrations.
+    #[cfg(test)]
+    async fn of_router(handle: Handle, directory: &std::path::Path) -> Self {
+        Self {
+            registry: Arc::new(Registry::standard()),
+            state: StateDir::open(directory, 1 << 30).await.expect("a new directory"),
+            integrations: Vec::new(),
+            alerts: AlertSettings::default(),
+            catalog: Arc::default(),
+            windows: Vec::new(),
+            handle: Some(handle),
+            member: None,
+        }
+    }
+
     /// Returns the text to print, or an error message.
     pub(crate) async fn answer(&self, request: Request) -> Result<String, String> {
         match request {

@@ -40,6 +40,7 @@ pub(super) fn list(responses: &Responses<'_>, mut remembered: Vec<NodeState>, ha
 fn responding(mut node: NodeState, response: &Response<'_>) -> NodeState {
     node.presence = Presence::Up;
     node.error = None;
+    node.followers = response.leads().then(|| response.followers());
     if let Some(own) = response.own_member().or_else(|| response.member(response.own)) {
         add_entry(&mut node, own);
     }

@@ -94,6 +94,17 @@ impl<'a> Response<'a> {
         self.member(name).is_some_and(|member| !member.alive)
     }
 
+    /// Returns whether it lists itself as the leader.
+    pub(crate) fn leads(&self) -> bool {
+        self.own_member().is_some_and(is_live_leader)
+    }
+
+    /// Returns the number of voters in its view that follow a leader or catch up.
+    pub(crate) fn followers(&self) -> usize {
+        let follows = |member: &&Member| matches!(member.role, MemberRole::Follower | MemberRole::CatchingUp);
+        self.view.members.iter().filter(|member| member.alive && !member.read_only).filter(follows).count()
+    }
+
     /// Returns the live leaders in its view.
     pub(crate) fn leaders(&self) -> impl Iterator<Item = &'a Name> + use<'a> {
         self.view.members.iter().filter(|member| is_live_leader(member)).map(|member| &member.node)

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::{ClusterState, Name, ViewError, ViewErrorKind};
+use tidegate_event::{ClusterState, Name, NodeState, Presence, ViewError, ViewErrorKind};
 
-use super::fault::{failure, failure_remedy, is_silent};
+use super::fault::{STARTING, failure, failure_remedy, is_silent};
 use super::words::{list, with_verb};
 use crate::cluster::responses::{Response, Responses};
 use crate::figure::capitalized;
+use crate::safeguard::check_size;
 
 /// The most different errors in a cause.
 const MAX_ERRORS: usize = 3;
@@ -15,8 +16,10 @@ const MAX_ERRORS: usize = 3;
 /// The state of a cluster as a whole, as far as a round shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Availability {
-    /// One leader has a majority of the voting members.
+    /// One node leads a majority of the voting members, or stays the leader.
     Leader(Name),
+    /// These nodes list themselves as the leader without a majority, but not yet for long.
+    Unproven(Vec<Name>),
     /// No node could be read.
     Unknown(Vec<(Name, ViewError)>),
     NoLeader(NoLeader),
@@ -26,9 +29,11 @@ pub(super) enum Availability {
 /// A round in which no view has a leader with a majority.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct NoLeader {
-    /// The most live voting members in a view.
+    /// The most live voting members in a view, or the responding ones if those are more.
     alive: usize,
     needed: usize,
+    /// The responding voters that do not list each other as alive.
+    apart: Vec<Name>,
     reporters: Vec<Name>,
     failed: Vec<(Name, ViewError)>,
     /// False if the nodes that were not read may be running, and are enough for a majority of their own.
@@ -45,10 +50,15 @@ impl Availability {
         let voters = voters.max(state.size.of_processes.unwrap_or_default());
         let needed = voters / 2 + 1;
         let silent = responses.failed.iter().filter(|(_, error)| is_silent(error.kind)).count();
+        let responding: Vec<&NodeState> = state.voters().filter(|node| node.presence == Presence::Up).collect();
+        let unproven = responding.iter().filter(|node| state.lacks_majority(node)).map(|node| node.member.clone());
+        let unproven: Vec<Name> = unproven.collect();
         match state.leaders.as_slice() {
+            [] if !unproven.is_empty() => Self::Unproven(unproven),
             [] => Self::NoLeader(NoLeader {
-                alive: responses.all.iter().map(Response::live_voters).max().unwrap_or_default(),
+                alive: responses.all.iter().map(Response::live_voters).fold(responding.len(), usize::max),
                 needed,
+                apart: apart(&responding),
                 reporters: responses.all.iter().map(|response| response.node.clone()).collect(),
                 failed: failed(),
                 is_certain: voters.saturating_sub(responses.all.len() + silent) < needed,
@@ -58,7 +68,7 @@ impl Availability {
         }
     }
 
-    /// Returns the leader, if there is exactly one with a majority.
+    /// Returns the leader, if there is exactly one.
     pub(super) fn leader(&self) -> Option<&Name> {
         match self {
             Self::Leader(leader) => Some(leader),
@@ -73,7 +83,7 @@ impl Availability {
             Self::Leader(leader) => vec![leader.clone()],
             Self::Unknown(failed) => names(failed),
             Self::NoLeader(round) => [names(&round.failed), round.reporters.clone()].concat(),
-            Self::Leaders(leaders) => leaders.clone(),
+            Self::Unproven(leaders) | Self::Leaders(leaders) => leaders.clone(),
         }
     }
 
@@ -93,30 +103,51 @@ impl Availability {
                 let members = if *alive == 1 { "member is" } else { "members are" };
                 format!("{cluster} accepts no writes: {alive} voting {members} alive, {needed} needed")
             }
+            Self::NoLeader(NoLeader { apart, .. }) if !apart.is_empty() => {
+                format!("{cluster} accepts no writes: nodes {} cannot reach each other", list(apart))
+            }
             Self::NoLeader(_) => format!("{cluster} accepts no writes: it has no leader"),
-            Self::Leaders(leaders) => format!("{cluster} has {} leaders: {}", leaders.len(), list(leaders)),
+            Self::Unproven(leaders) if leaders.len() == 1 => {
+                format!("{cluster} may accept no writes: its leader {} shows no majority", list(leaders))
+            }
+            Self::Unproven(leaders) | Self::Leaders(leaders) => {
+                format!("{cluster} has {} leaders: {}", leaders.len(), list(leaders))
+            }
         }
     }
 
     /// Describes the observations in one sentence.
     pub(super) fn cause(&self) -> String {
         match self {
-            Self::Leader(leader) => format!("The leader is {leader}, with a majority of the voting members."),
+            Self::Leader(leader) => format!("The leader is {leader}."),
+            Self::Unproven(leaders) => {
+                format!("{} no majority of the voting members as followers.", with_verb(leaders, "list"))
+            }
             Self::Unknown(failed) => format!("{}; it is unknown whether the cluster accepts writes.", errors(failed)),
-            Self::NoLeader(NoLeader { reporters, failed, .. }) => {
+            Self::NoLeader(NoLeader { reporters, failed, apart, .. }) => {
                 let reporters = with_verb(reporters, "list");
-                let no_leader = format!("{reporters} no leader with a majority of the voting members.");
+                let apart = if apart.is_empty() {
+                    String::new()
+                } else {
+                    format!("; {} respond, but do not list each other as alive", list(apart))
+                };
+                let no_leader = format!("{reporters} no leader with a majority of the voting members{apart}.");
                 if failed.is_empty() { no_leader } else { format!("{}; {no_leader}", errors(failed)) }
             }
-            Self::Leaders(leaders) => format!("{} are each listed as leader with a majority.", list(leaders)),
+            Self::Leaders(leaders) => format!("{} each act as the leader, so their logs may differ.", list(leaders)),
         }
     }
 
     /// Returns the next step if the cluster is unavailable.
     pub(super) fn remedy(&self, is_single_node: bool) -> String {
         let failed = match self {
+            Self::Unproven(leaders) | Self::Leaders(leaders) => return check_size(leaders),
+            Self::NoLeader(NoLeader { alive, needed, apart, .. }) if alive >= needed && !apart.is_empty() => {
+                let nodes = list(apart);
+                return format!("Check the network between {nodes} (ports 2113 and 1112), and their certificates.");
+            }
             Self::Unknown(failed) | Self::NoLeader(NoLeader { failed, .. }) => failed.as_slice(),
-            Self::Leader(_) | Self::Leaders(_) => &[],
+            Self::Leader(_) => &[],
         };
         let nodes_with = |has_kind: &dyn Fn(ViewErrorKind) -> bool| -> Vec<Name> {
             failed.iter().filter(|(_, error)| has_kind(error.kind)).map(|(node, _)| node.clone()).collect()
@@ -137,6 +168,15 @@ impl Availability {
             None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
         }
     }
+}
+
+/// Returns the nodes that do not list each other as alive. A node that is starting has not looked for its peers yet.
+fn apart(responding: &[&NodeState]) -> Vec<Name> {
+    let started =
+        || responding.iter().filter(|node| !matches!(node.state.as_deref(), Some(STARTING | "DiscoverLeader")));
+    let misses = |node: &NodeState, other: &NodeState| node.unreached_peers.contains(&other.name);
+    let apart = started().filter(|node| started().any(|other| misses(node, other) && misses(other, node)));
+    apart.map(|node| node.name.clone()).collect()
 }
 
 fn common_kind(failed: &[(Name, ViewError)]) -> Option<ViewErrorKind> {

@@ -1,11 +1,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::{ClusterState, ClusterViews, Member, MemberRole, Name, NodeState, Reading};
+use tidegate_event::{ClusterState, ClusterViews, Member, MemberRole, Name, NodeState, Presence, Reading};
 
 use super::availability::Availability;
 use super::commits::Commits;
 use super::difference::first_difference;
-use super::fault::ClusterFault;
+use super::fault::{ClusterFault, NodeFault};
 use super::links::Links;
 use super::node_faults::{NodeFaults, node_faults};
 use crate::cluster::derive_state;
@@ -47,8 +47,9 @@ impl ConsensusCheck {
         links.add(state, views.at.timestamp_millis());
         let responses = Responses::of(views);
         let availability = Availability::of(&responses, state);
-        let (node_faults, undecided) = node_faults(&responses, state, links);
+        let (mut node_faults, undecided) = node_faults(&responses, state, links);
         links.add_faults(node_faults.keys());
+        node_faults.extend(lone_leader_fault(state));
         let lacks_members = responses.all.iter().all(|response| response.voters() < state.size.fewest().max(1));
         let expected = views.expected.map(|voters| voters as usize).or(lacks_members.then_some(state.size.voters));
         let is_replica = |name: &Name| state.node(name).is_some_and(|node| node.is_read_only);
@@ -96,7 +97,7 @@ impl ConsensusCheck {
         }
     }
 
-    /// Returns the leader, if there is exactly one with a majority.
+    /// Returns the leader, if there is exactly one.
     pub(crate) fn leader(&self) -> Option<&Name> {
         self.availability.leader()
     }
@@ -159,6 +160,14 @@ impl ConsensusCheck {
         }
         evidence
     }
+}
+
+fn lone_leader_fault(state: &ClusterState) -> Option<(Name, NodeFault)> {
+    // Several leaders are an issue of the cluster.
+    let leader = state.leader().filter(|_| state.lone_leader.is_some())?;
+    let responds = |name: &&Name| state.node(name).is_some_and(|node| node.presence == Presence::Up);
+    let unreached = leader.unreached_peers.iter().filter(responds).cloned().collect();
+    Some((leader.name.clone(), NodeFault::NoMajority { unreached }))
 }
 
 fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>, state: &ClusterState) -> Option<ClusterFault> {

@@ -8,9 +8,10 @@ use super::words::{list, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
 use crate::remedy::plain_name;
+use crate::safeguard::check_size;
 
 /// The first state of a node. It lasts for minutes with a large database.
-const STARTING: &str = "Initializing";
+pub(super) const STARTING: &str = "Initializing";
 
 /// A problem of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +37,7 @@ pub(super) enum NodeFault {
         /// Whether it has logged that the leader shut it down.
         is_logged: bool,
     },
-    /// It and all other nodes that respond list each other as dead.
+    /// It and all other nodes that respond list each other as dead, while those reach each other.
     CutOff {
         others: Vec<Name>,
     },
@@ -55,6 +56,11 @@ pub(super) enum NodeFault {
     },
     /// It is the leader in its own view, which has no majority.
     FalseLeader,
+    /// It stays the leader, but lists no majority as its followers.
+    NoMajority {
+        /// The nodes that respond, although it does not list them as alive.
+        unreached: Vec<Name>,
+    },
     NotInOwnView,
     SeedsOnly,
     /// It has a fault, after this number of recent starts.
@@ -105,14 +111,17 @@ impl NodeFault {
             Self::Surplus { is_logged: true, .. } => format!("node {node} was shut down as surplus"),
             Self::Surplus { .. } => format!("node {node} is down, and would be surplus"),
             Self::CutOff { .. } => format!("node {node} is cut off from the others"),
-            Self::BrokenLink { others, .. } => match others.as_slice() {
-                [other] => format!("nodes {} and {} do not reach each other", node.min(other), node.max(other)),
-                _ => format!("node {node} does not reach {}", list(others)),
-            },
+            Self::BrokenLink { others, reached } if others.len() == 1 || reached.is_empty() => {
+                let mut ends = [std::slice::from_ref(node), others].concat();
+                ends.sort();
+                format!("nodes {} cannot reach each other", list(&ends))
+            }
+            Self::BrokenLink { others, .. } => format!("node {node} cannot reach {}", list(others)),
             Self::Unsettled { state } if &**state == STARTING => format!("node {node} is still starting"),
             Self::Unsettled { state } => format!("node {node} is stuck in state {state}"),
             Self::Leaderless { .. } => format!("node {node} does not see the leader"),
             Self::FalseLeader => format!("node {node} acts as a second leader"),
+            Self::NoMajority { .. } => format!("node {node} leads without showing a majority"),
             Self::NotInOwnView => format!("node {node} does not list itself"),
             Self::SeedsOnly => format!("node {node} has found no other member"),
             Self::Restarting { .. } => format!("node {node} keeps restarting"),
@@ -151,6 +160,14 @@ impl NodeFault {
             Self::Unsettled { state } => format!("{node} is in state {state}, which usually lasts for seconds."),
             Self::Leaderless { state } => format!("{node} is in state {state}, but follows no leader with a majority."),
             Self::FalseLeader => format!("{node} lists itself as leader, but the majority follows another node."),
+            Self::NoMajority { unreached } => {
+                let unreached = if unreached.is_empty() {
+                    String::new()
+                } else {
+                    format!("; {}, but it does not reach them by gossip", with_verb(unreached, "respond"))
+                };
+                format!("{node} stays the leader, but lists no majority of the voting members as followers{unreached}.")
+            }
             Self::NotInOwnView => format!("The gossip of {node} has no entry for the node itself."),
             Self::SeedsOnly => format!("The gossip of {node} lists only seeds."),
             Self::Restarting { starts } => format!("{node} has started {starts} times in the last 15 minutes."),
@@ -175,9 +192,10 @@ impl NodeFault {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
             Self::Missing => format!("Start the node on {machine}."),
             Self::Surplus { .. } => format!(
-                "Starting {name} cannot help yet. To keep it, first stop a node that is to leave, or raise ClusterSize on all \
+                "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \
                  nodes."
             ),
+            Self::NoMajority { .. } => check_size(std::slice::from_ref(node)),
             Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
                 "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
             ),
@@ -238,13 +256,13 @@ impl ClusterFault {
     pub(super) fn remedy(&self) -> &'static str {
         match self {
             Self::Voters { found, expected, .. } if found > expected => {
-                "Set `expected_nodes` to the ClusterSize of the nodes, or stop the nodes that you have removed."
+                "Set `expected_nodes` to the ClusterSize of the nodes. If that is right, look for a node that you have removed."
             }
             Self::Voters { .. } => {
                 "Check that every node runs. If the size of the cluster has changed, set `expected_nodes` of the source."
             }
             Self::Leaders(_) | Self::Differ { .. } => {
-                "Check the network between the nodes. The status page shows the view of each node."
+                "Check the network between the nodes, and their ClusterSize. The status page shows the view of each node."
             }
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tidegate_event::{ClusterState, Name, NodeState, Resource, Sample};
 
+use super::availability::Availability;
 use super::fault::NodeFault;
 use super::links::Links;
 use super::streak::Streak;
@@ -11,12 +12,15 @@ use super::surplus::Surplus;
 use super::timing::Timing;
 use super::{ClusterConsensusBuilder, ConsensusCheck, Focus, positions};
 use crate::ClusterRound;
-use crate::cluster::samples;
+use crate::clock::to_ms;
+use crate::cluster::{LEADER_PROOF, samples};
 use crate::resources::State;
 use crate::sequence::Span;
 
 /// After this time without a start, a node has left its crash loop.
 const LONGEST_CRASH: i64 = 60_000;
+/// The time in which the round arrives that proves a leader.
+const PROOF_MARGIN: i64 = 5_000;
 
 #[derive(Debug, Default)]
 pub(super) struct History {
@@ -31,6 +35,8 @@ pub(super) struct History {
     outage: Streak,
     /// The last round of an outage that has lasted for long enough to open an issue.
     outage_at: Option<i64>,
+    /// The first of the latest rounds with an unproven leader.
+    unproven_since: Option<i64>,
     /// The number of recent starts of each node that has any, and the time of the last one.
     starts: BTreeMap<Name, (u32, i64)>,
 }
@@ -41,6 +47,8 @@ pub(super) struct Assessment {
     pub(super) timing: Timing,
     /// Whether the cluster is unavailable, but not yet for long enough to open an issue.
     pub(super) is_new_outage: bool,
+    /// Whether a later round may prove that the cluster has a leader.
+    pub(super) awaits_proof: bool,
     /// Whether an outage has just ended.
     pub(super) is_converging: bool,
     /// The nodes with a new start, except those in a crash loop.
@@ -51,11 +59,13 @@ impl State for History {
     fn reset(&mut self) {
         self.links = Links::default();
         self.outage.reset();
+        self.unproven_since = None;
     }
 
     fn rewind(&mut self, step: i64) {
         self.outage.rewind(step);
-        self.outage_at.iter_mut().chain(self.starts.values_mut().map(|(_, at)| at)).for_each(|at| *at += step);
+        let starts = self.starts.values_mut().map(|(_, at)| at);
+        self.outage_at.iter_mut().chain(&mut self.unproven_since).chain(starts).for_each(|at| *at += step);
     }
 }
 
@@ -87,9 +97,13 @@ impl History {
         self.name_crash_loops(&mut check, at);
         self.surplus.explain(&mut check.node_faults, state);
         let has_leader = check.leader().is_some();
-        let is_new_outage = self.count_outage(has_leader, at, to_open);
+        // Only a source that sends the state can prove a leader.
+        let is_unproven = !round.is_derived && matches!(check.availability, Availability::Unproven(_));
+        self.unproven_since = is_unproven.then(|| self.unproven_since.unwrap_or(at));
+        let awaits_proof = self.unproven_since.is_some_and(|since| at - since < to_ms(LEADER_PROOF) + PROOF_MARGIN);
+        let is_new_outage = self.count_outage(has_leader, at, to_open) || awaits_proof;
         let is_converging = has_leader && self.outage_at.is_some_and(|last| (at - last).abs() <= to_open.milliseconds);
-        Assessment { check, timing: self.timing, is_new_outage, is_converging, restarted }
+        Assessment { check, timing: self.timing, is_new_outage, awaits_proof, is_converging, restarted }
     }
 
     /// Counts a round. Returns whether the cluster has been unavailable for less than `span`.

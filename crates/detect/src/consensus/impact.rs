@@ -10,15 +10,15 @@ use crate::cluster::responses::Responses;
 /// The effect on clients that one gossip round shows, by the rules of `cluster-unavailable`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Impact {
-    /// One leader has a majority, and no write waits.
+    /// The cluster has one leader, and no write waits.
     None,
     /// A write waits, but not yet for longer than on a healthy disk.
     WriteWaits,
     /// The cluster has no leader, or commits nothing.
     NoWrites,
-    /// Several leaders each report a majority.
+    /// Several nodes act as the leader.
     SeveralLeaders,
-    /// The readable nodes have no leader, but the others may have one.
+    /// The readable nodes show no leader with a majority, but there may be one.
     NoReadableLeader,
     /// No node can be read.
     Unreachable,
@@ -35,7 +35,8 @@ impl Impact {
             },
             Availability::NoLeader(round) if round.is_certain => Self::NoWrites,
             Availability::NoLeader(_) => Self::NoReadableLeader,
-            Availability::Leaders(_) => Self::SeveralLeaders,
+            Availability::Unproven(leaders) if leaders.len() == 1 => Self::NoReadableLeader,
+            Availability::Unproven(_) | Availability::Leaders(_) => Self::SeveralLeaders,
             Availability::Unknown(_) => Self::Unreachable,
         }
     }

@@ -54,8 +54,11 @@ impl Links {
 
     /// Returns whether two nodes have each listed the other as dead.
     pub(super) fn is_broken(&self, a: &Name, b: &Name) -> bool {
-        let has_reported =
-            |reporter: &Name, other: &Name| self.reports.contains_key(&(reporter.clone(), other.clone()));
-        a != b && has_reported(a, b) && has_reported(b, a)
+        a != b && self.has_reported(a, b) && self.has_reported(b, a)
+    }
+
+    /// Returns whether one node has recently listed another as dead.
+    pub(super) fn has_reported(&self, reporter: &Name, other: &Name) -> bool {
+        self.reports.contains_key(&(reporter.clone(), other.clone()))
     }
 }

@@ -62,11 +62,14 @@ fn own_fault(response: &Response<'_>, leader: Option<&Name>) -> Option<NodeFault
 /// Returns the fault of a node with broken links.
 fn link_fault(node: &Name, responses: &Responses<'_>, links: &Links) -> Option<NodeFault> {
     let peers = responses.all.iter().map(|response| response.node.clone()).filter(|peer| peer != node);
-    let (others, reached): (Vec<Name>, Vec<Name>) = peers.partition(|peer| links.is_broken(node, peer));
-    match others.len() {
-        0 => None,
-        2.. if reached.is_empty() => Some(NodeFault::CutOff { others }),
-        _ => Some(NodeFault::BrokenLink { others, reached }),
+    let (others, mut reached): (Vec<Name>, Vec<Name>) = peers.partition(|peer| links.is_broken(node, peer));
+    let is_isolated = reached.is_empty()
+        && others.iter().any(|one| others.iter().any(|other| one != other && !links.is_broken(one, other)));
+    reached.retain(|peer| !links.has_reported(peer, node));
+    match () {
+        () if others.is_empty() => None,
+        () if is_isolated => Some(NodeFault::CutOff { others }),
+        () => Some(NodeFault::BrokenLink { others, reached }),
     }
 }
 

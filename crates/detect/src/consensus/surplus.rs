@@ -30,7 +30,7 @@ impl Surplus {
 
     /// Replaces the faults of the dead voters for which the leader has no room.
     pub(super) fn explain(&mut self, faults: &mut NodeFaults, state: &ClusterState) {
-        let Some(leader) = state.leader().filter(|_| state.lone_leader.is_none()) else { return };
+        let Some(leader) = state.leader().filter(|leader| !state.lacks_majority(leader)) else { return };
         let voters = state.voters().filter(|node| node.is_voting()).count();
         self.0
             .retain(|log, _| state.resolve(log).is_some_and(|node| !node.is_voting() || node.own_position().is_none()));

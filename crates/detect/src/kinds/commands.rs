@@ -16,6 +16,7 @@ pub(crate) const ERRORS: &str =
     "`journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`";
 pub(crate) const STATUS: &str = "`systemctl status kurrentdb eventstore`";
 pub(crate) const START: &str = "`systemctl start kurrentdb || systemctl start eventstore`";
+pub(crate) const RECOVERY: &str = "\"Recover a cluster\" (`tidegate guide recover-a-cluster`)";
 /// The part of [`ERRORS`] that prints the log. It has no closing backtick.
 const LOG: &str = "`journalctl -u kurrentdb -u eventstore -n 5000";
 

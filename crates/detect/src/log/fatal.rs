@@ -11,6 +11,8 @@ use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
 const EXIT: &str = "Exiting with exit code: ";
+const KEEP_EVENTS: &str = "Do not raise `MaxTruncation` yet: the node may have the last copy of lost events. Follow \"Recover a \
+                           cluster\" (`tidegate guide recover-a-cluster`).";
 
 /// The `node-fatal` detector: finds fatal errors in the log of a node.
 ///
@@ -71,14 +73,20 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     }
     let severity = Severity::Critical;
     let summary = "Fatal error";
+    if mentions(record, "MaxTruncation is set") {
+        let cause = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
+        return Some(Problem { severity, summary, cause, remedy: Some(KEEP_EVENTS), repeats: exits });
+    }
     Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits })
+}
+
+fn mentions(record: &LogRecord, part: &str) -> bool {
+    record.message.contains(part) || record.exception.as_ref().is_some_and(|exception| exception.contains(part))
 }
 
 /// Explains the errors that are common and hard to understand.
 fn explain(record: &LogRecord) -> &'static str {
-    let text = |part| {
-        record.message.contains(part) || record.exception.as_ref().is_some_and(|exception| exception.contains(part))
-    };
+    let text = |part| mentions(record, part);
     if text("the disk was full") {
         "The disk was full, and the node logged a fatal error"
     } else if text("Aborting certificate loading") {

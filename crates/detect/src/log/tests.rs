@@ -369,6 +369,16 @@ fn explains_why_a_real_node_ended() {
 }
 
 #[test]
+fn node_that_refuses_to_truncate_keeps_its_events() {
+    let record =
+        LogRecord::new(node("a"), "MaxTruncation is set (268435456) and truncate checkpoint is out of bounds", at(0));
+    let (mut detector, mut findings) = (NodeFatal::builder().build().expect("valid"), Vec::new());
+    let record = record.with_level(LogLevel::Fatal).with_fields(Fields::from_iter([("ProcessId", "1")]));
+    detector.receive(&Signal::from(Event::from(record)), &mut findings);
+    assert!(details(&findings[0]).remedy.starts_with("Do not raise `MaxTruncation` yet"), "{findings:?}");
+}
+
+#[test]
 fn exit_with_an_error_is_fatal_without_a_fatal_line() {
     assert_eq!(node_fatal(&recorded("disk-full")[1..]), ["0 met"]);
 }

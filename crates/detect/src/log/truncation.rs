@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{LogRecord, Severity, Signal};
 
 use super::outage::{Outages, Problem, Settings, outage_detector};
-use crate::kinds::commands::START;
+use crate::kinds::commands::{RECOVERY, START};
 use crate::{DetectError, Detector, Finding};
 
 /// The `log-truncation` detector: finds nodes that must delete events which their leader does not have.
@@ -39,8 +39,9 @@ impl LogTruncation {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Copy the data directory of {node} first, while it is stopped and cannot restart: its next start deletes the \
-                 events. If you do not need them, start it until it stays up ({START}); it ends once more after the truncation."
+                "Disable the automatic restart of {node}, and copy its data and index directories before its next start, which \
+                 deletes the events. If you do not need them, start it twice ({START}). If you do, or if it fails because of \
+                 `MaxTruncation`, follow {RECOVERY}."
             )
         });
         LogTruncationBuilder { settings }

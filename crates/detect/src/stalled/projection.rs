@@ -221,5 +221,5 @@ fn resign(target: &Target<'_>) -> String {
 }
 
 fn run_all(target: &Target<'_>) -> String {
-    format!("Set RunProjections to All on the leader, {}, and restart it.", target.node())
+    format!("Set RunProjections to All on the leader, {}, and restart it. {}", target.node(), target.check_restart())
 }

@@ -146,7 +146,13 @@ impl Threshold {
             .with_close(Rule::consistently(LONG_GC_PAUSE, CLOSE_AFTER))
             .with_wording(Seconds { subject: "Garbage collection pause", cause: "The longest recent pause was" })
             .with_subject("garbage collection pause")
-            .with_remedy("Up to version 25.0, set the environment variable DOTNET_gcServer=1 and restart the node. If pauses stay long, reduce StreamInfoCacheCapacity.")
+            .with_command(|target| {
+                format!(
+                    "Up to version 25.0, set the environment variable DOTNET_gcServer=1 and restart the node. {} If pauses stay \
+                     long, reduce StreamInfoCacheCapacity.",
+                    target.check_restart()
+                )
+            })
     }
 
     /// Returns the settings of `queue-delay`: the longest recent wait of a message in each queue of a node, or the

@@ -48,9 +48,13 @@ impl Threshold {
         Self::builder("secondary-index-stalled", Measure::value(INDEX_STALLED, "s"), open)
             .with_wording(StalledIndex).with_refinements(Refinements { begins_above_zero: true, ..Refinements::default() })
             .with_subject("progress of the secondary index")
-            .with_remedy(format!(
-                "If the node has logged \"Error while processing event\", restart it to resume indexing. To check: {ERRORS}"
-            ))
+            .with_command(|target| {
+                format!(
+                    "Read the errors of the node: {ERRORS}. If it has logged \"Error while processing event\", restart it to \
+                     resume indexing. {}",
+                    target.check_restart()
+                )
+            })
     }
 }
 

@@ -22,6 +22,6 @@ pub struct EventLoss {
     pub last_seen_at: DateTime<Utc>,
     /// Whether all voting nodes are new, so that the events may be in a former cluster.
     pub may_be_migration: bool,
-    /// The nodes that may still have the events. Each erases them when it joins the new leader.
+    /// The nodes that may still have the events. Each can erase them when it restarts and joins the new leader.
     pub copies: Vec<Name>,
 }

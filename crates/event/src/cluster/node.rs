@@ -44,6 +44,8 @@ pub struct NodeState {
     pub recent_starts: u32,
     /// The running nodes that its own view does not list as alive.
     pub unreached_peers: Vec<Name>,
+    /// The number of voting nodes that its own view lists as following or catching up; `None` unless it lists itself as the leader.
+    pub followers: Option<usize>,
 }
 
 /// Whether a node runs.

@@ -21,7 +21,8 @@ pub struct ClusterSize {
     /// The `ClusterSize` of the leader, if the user may read it. The leader shuts down the voters beyond it.
     #[serde(skip)]
     pub of_leader: Option<usize>,
-    /// The largest size with which the leader could act as it does, such as 1 if it commits without followers.
+    /// The same as [`of_leader`](Self::of_leader).
+    #[deprecated(note = "use `of_leader`; the gossip does not show how many followers a leader has")]
     #[serde(skip)]
     pub at_most: Option<usize>,
     /// Whether the gossip has shown signs of further nodes.
@@ -68,10 +69,10 @@ impl ClusterSize {
         self.reported.max(self.reported.and(self.of_processes)).map_or(self.voters, |size| size.min(self.voters))
     }
 
-    /// Limits a number of voters to [`at_most`](Self::at_most).
+    /// Limits a number of voters to [`of_leader`](Self::of_leader).
     #[doc(hidden)]
     pub fn cap(&self, voters: usize) -> usize {
-        self.at_most.map_or(voters, |most| voters.min(most))
+        self.of_leader.map_or(voters, |most| voters.min(most))
     }
 
     /// Returns the size for a decision that could stop all writes: the largest one, and an assumed one rounded up to odd.

@@ -57,7 +57,7 @@ fn recordings() -> Vec<(&'static str, Nodes, Vec<Expected>)> {
         (
             "broken-link",
             VOTERS,
-            vec![node(12, "10.20.0.11:2113 and 10.20.0.12:2113 do not reach each other", 1.5..68.3)],
+            vec![node(12, "10.20.0.11:2113 and 10.20.0.12:2113 cannot reach each other", 1.5..68.3)],
         ),
         ("certificate-expired", VOTERS, vec![node(11, "is down", 102.2..201.1)]),
         // Integrations hold back the second issue.

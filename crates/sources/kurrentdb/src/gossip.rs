@@ -18,6 +18,7 @@ mod schedule;
 mod settings;
 mod size;
 mod starts;
+mod terms;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracker;

@@ -26,7 +26,8 @@ pub struct StopCheck {
     pub reasons: Vec<String>,
     /// Further sentences, such as that the node is the leader.
     pub notes: Vec<String>,
-    /// Whether waiting cannot help: the name is that of no member, or the cluster is too small.
+    /// Whether waiting cannot help: the name is that of no member, the cluster is too small, or the node may have
+    /// the last copy of lost events.
     pub is_final: bool,
     /// The number of voting nodes that the result assumes, if the size is neither configured nor readable.
     pub assumed_size: Option<usize>,

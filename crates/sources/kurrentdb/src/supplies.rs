@@ -144,7 +144,8 @@ fn of_metric(metric: &Metric, scrape: &Scrape, reader: &Reader) -> Supply {
         not_reported(metric.name(), metric.option)
     } else if is_overflowing(series, reader.version()) {
         let reason = format!("{AT_LIMIT} {SERVER_SERIES} series of {}", metric.name());
-        Shortage::Missing.because(&reason, "delete unused projections and subscriptions, then restart the leader")
+        let fix = "delete unused projections and subscriptions, then restart the leader when `--ok-to-stop` allows it";
+        Shortage::Missing.because(&reason, fix)
     } else {
         Supply::Available
     }

@@ -52,6 +52,11 @@ fn summary(state: &ClusterState) -> String {
         _ => "assumed",
     };
     let alive = state.voters().filter(|node| node.is_alive()).count();
-    let leader = state.leader().map_or("no leader".to_owned(), |leader| format!("leader {}", leader.name));
+    let leader = match (state.leader(), state.nodes.iter().find(|node| state.lacks_majority(node))) {
+        _ if state.leaders.len() > 1 => format!("{} leaders", state.leaders.len()),
+        (Some(leader), _) => format!("leader {}", leader.name),
+        (None, Some(node)) => format!("{} leads without showing a majority", node.name),
+        (None, None) => "no leader".to_owned(),
+    };
     format!("size {} ({origin}), {alive} alive, {leader}", state.size.voters)
 }

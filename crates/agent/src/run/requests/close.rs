@@ -30,6 +30,9 @@ pub(crate) struct Request {
     /// Whether the words select issues even if an integration has this name.
     #[serde(default)]
     pub(crate) only_issues: bool,
+    /// Whether the words must name an integration.
+    #[serde(default)]
+    pub(crate) only_integration: bool,
 }
 
 /// Returns a warning for each integration with open alerts that `integrations` does not contain.
@@ -37,7 +40,8 @@ pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<
     let alerts = tools.state.records().open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
     let removed = alerts.iter().filter(|(name, _)| !integrations.iter().any(|known| **known == ***name));
     let warning = |(name, alerts): (&Name, &Vec<Delivery>)| {
-        let advice = format!("to close them, add it again, stop {PROGRAM} and run `{PROGRAM} close {name}`");
+        let advice =
+            format!("to close them, add it again, stop {PROGRAM} and run `{PROGRAM} close --integration {name}`");
         format!("warning: {name} is not in the file but has open alerts: {}; {advice}\n", alerts.len())
     };
     Ok(removed.map(warning).collect())
@@ -48,6 +52,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let not_running = format!("to close stale issues, start {PROGRAM}, then run this command again");
     let integration = match (tools.integration(name), &tools.handle) {
         (Ok(integration), _) if !request.only_issues => integration,
+        (Err(unknown), _) if request.only_integration => return Err(unknown),
         (_, Some(handle)) => return stale::close(handle, &request).await,
         (Err(unknown), None) if !request.only_issues => return Err(format!("{unknown}; {not_running}")),
         (_, None) => return Err(not_running),
@@ -104,4 +109,31 @@ async fn close_all(records: &Records, integration: &Integration) -> Result<(usiz
         }
     }
     Ok((closed, failures))
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate::detect::Ledger;
+    use tidegate::{IssueDetails, IssueKey, Resource, Router, Severity};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_name_of_a_removed_integration_selects_no_issue() {
+        let router = Router::builder().build().expect("a valid router");
+        let handle = router.handle();
+        tokio::spawn(router.run());
+        let absent = [(Ledger::ABSENT, "true")].into_iter().collect();
+        let key = IssueKey::new("pods", Resource::new().with_cluster("orders")).with_annotations(absent);
+        handle.raise(key, IssueDetails::new(Severity::Error, "Restarts")).await.expect("a free kind");
+        let directory = tempfile::tempdir().expect("a directory");
+        let tools = Tools::of_router(handle, directory.path()).await;
+        let close = |only_integration| {
+            let (words, author) = ("orders".to_owned(), "anna".to_owned());
+            answer(&tools, Request { words, author, all: false, only_issues: false, only_integration })
+        };
+
+        assert!(close(true).await.expect_err("no such integration").contains("integration"));
+        assert!(close(false).await.expect("still open").starts_with("Issues closed: 1"));
+    }
 }

@@ -62,8 +62,8 @@ mod tests {
             handle.raise(key, IssueDetails::new(Severity::Error, "Restarts")).await.expect("a free kind");
         }
         let run = async |all| {
-            close(&handle, &Request { words: "pods".to_owned(), author: "anna".to_owned(), all, only_issues: all })
-                .await
+            let (words, author) = ("pods".to_owned(), "anna".to_owned());
+            close(&handle, &Request { words, author, all, only_issues: all, only_integration: false }).await
         };
 
         assert!(run(false).await.expect_err("several match").contains("add --all"));

@@ -65,16 +65,13 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use std::time::Duration;
 
     use chrono::{DateTime, Utc};
     use serde_json::{Value, json};
     use tidegate::Router;
-    use tidegate::config::Registry;
     use tidegate::detect::{BlindSpot, Detector, Finding, RuleStatus};
     use tidegate::event::Signal;
-    use tidegate::router::{AlertSettings, StateDir};
 
     use super::*;
 
@@ -104,16 +101,7 @@ mod tests {
         let handle = router.handle();
         tokio::spawn(router.run());
         let folder = tempfile::tempdir().expect("a folder");
-        let tools = Tools {
-            registry: Arc::new(Registry::standard()),
-            state: StateDir::open(folder.path(), 1 << 30).await.expect("a new folder"),
-            integrations: Vec::new(),
-            alerts: AlertSettings::default(),
-            catalog: Arc::default(),
-            windows: Vec::new(),
-            handle: Some(handle.clone()),
-            member: None,
-        };
+        let tools = Tools::of_router(handle.clone(), folder.path()).await;
         let checked = async {
             while handle.rules().await.expect("the router runs")["lag"].blind_spot.is_none() {
                 tokio::time::sleep(Duration::from_millis(50)).await;

@@ -64,7 +64,7 @@ fn broken_link_is_named_although_the_last_round_shows_only_one_end() {
     let rounds = ["b PreReplica", "b -PreReplica"].into_iter().chain(["b PreReplica"; 4]).map(link);
     let findings = play(&mut detector(), rounds);
     assert_eq!(findings.iter().map(|finding| finding.key.resource()).collect::<Vec<_>>(), [&node("b")]);
-    let expected = "Nodes a and b do not reach each other; cluster orders has a leader";
+    let expected = "Nodes a and b cannot reach each other; cluster orders has a leader";
     assert_eq!(details(&findings[0]).summary, expected);
 }
 

@@ -43,7 +43,8 @@ fn accepts_clusters_that_agree() {
 fn issue_of_a_cluster_has_the_nodes_of_its_fault() {
     let nodes = |findings: Vec<Finding>| tidegate_event::internal::nodes(&findings[0].key).join(" ");
     let availability = ClusterConsensus::availability().build().expect("valid");
-    assert_eq!(nodes(evaluate(availability, Some(3), &down(&["b", "c"]))), "b c a");
+    let outage = [response("a", 1, &["a Unknown", "b -Follower", "c -Follower"]), refused("b"), refused("c")];
+    assert_eq!(nodes(evaluate(availability, Some(3), &outage)), "b c a");
     assert_eq!(nodes(evaluate(detector(), Some(4), &healthy())), "a b c");
 }
 
@@ -92,7 +93,7 @@ fn broken_link_between_followers_is_one_issue() {
         response("c", 3, &["a Leader", "b -Follower", "c Follower"]),
     ];
     let expected =
-        "c: Nodes b and c do not reach each other | c responds, but it and b list each other as dead; it reaches a.";
+        "c: Nodes b and c cannot reach each other | c responds, but it and b list each other as dead; it reaches a.";
     assert_eq!(issues(Some(3), &nodes), [expected]);
 }
 
@@ -178,6 +179,26 @@ fn seeds_matter_only_without_other_members() {
     assert_eq!(issues(Some(3), &["a", "b", "c"].map(|node| with_seeds(node, 1, &THREE))), [""; 0]);
 }
 
+/// Returns the responses of three nodes in this state, each of which lists the others as dead.
+fn apart(state: &str) -> Vec<NodeView> {
+    let view = |node: &str| {
+        let members = ["a", "b", "c"].map(|one| format!("{one} {}", if one == node { state } else { "-Follower" }));
+        response(node, 1, &members.each_ref().map(String::as_str))
+    };
+    ["a", "b", "c"].map(view).to_vec()
+}
+
+#[test]
+fn nodes_that_all_list_each_other_as_dead_are_not_cut_off() {
+    let found = issues(Some(3), &apart("Unknown"));
+    assert!(
+        found.len() == 3 && found.iter().all(|issue| issue.contains(": Nodes a, b and c cannot reach")),
+        "{found:?}"
+    );
+    let remedy = outage(&apart("Unknown")).expect("an outage").remedy;
+    assert_eq!(&*remedy, "Check the network between a, b and c (ports 2113 and 1112), and their certificates.");
+}
+
 #[test]
 fn outages_are_issues_of_the_cluster() {
     let alone = || response("a", 1, &["a Unknown", "b -Follower", "c -Follower"]);
@@ -193,6 +214,10 @@ fn outages_are_issues_of_the_cluster() {
         ),
         (agree(&["a Follower", "b Follower", "c Follower"]), Some("accepts no writes: it has no leader")),
         (agree(&["a Leader", "b Leader", "c Follower"]), Some("has 2 leaders: a and b")),
+        (down(&["b", "c"]), Some("may accept no writes: its leader a shows no majority")),
+        (apart("Leader"), Some("has 3 leaders: a, b and c")),
+        (apart("Unknown"), Some("accepts no writes: nodes a, b and c cannot reach each other")),
+        (apart("Initializing"), Some("accepts no writes: it has no leader")),
     ] {
         let found = outage(&nodes).map(|details| (details.summary, details.severity));
         assert_eq!(found, expected.map(|state| (format!("Cluster orders {state}"), Severity::Critical)));

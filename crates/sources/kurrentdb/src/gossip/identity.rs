@@ -167,11 +167,18 @@ impl<'a> Group<'a> {
 
     /// Returns the cluster that has most of the polled addresses, for a source that remembers none.
     pub(super) fn likeliest(responses: &'a [NodeGossip]) -> Option<Self> {
-        Self::all(responses).into_iter().filter(Self::is_cluster).min_by_key(|group| {
+        let mut groups: Vec<Self> = Self::all(responses).into_iter().filter(Self::is_cluster).collect();
+        groups.sort_by_key(|group| {
             let has =
                 |name: &Name| group.responds_at(name) || group.entries().any(|entry| entry.client.name() == *name);
             Reverse((group.0.len(), responses.iter().filter(|(name, _)| has(name)).count(), group.has_leader()))
-        })
+        });
+        // Nodes without cluster settings each lead alone, and none of them is likelier than the others.
+        let is_single = |group: &Self| group.entries().count() == 1;
+        if groups.first().is_some_and(is_single) {
+            return Some(Self(groups.into_iter().filter(is_single).flat_map(|group| group.0).collect()));
+        }
+        groups.into_iter().next()
     }
 
     /// Returns false for a node that still looks for its peers, and for replicas without voters.

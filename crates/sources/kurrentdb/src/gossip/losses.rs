@@ -1,7 +1,7 @@
 //! Finds lost events: a leader has an unknown epoch that begins below the position that an earlier leader had committed.
 //!
-//! Only the own entry of a leader counts, while its majority follows it. A restarted node also reports events that were never
-//! replicated, and peers list the winner of an election as the leader before it has its epoch.
+//! Only the own entry of a leader counts, while its majority follows it or it stays the leader without one. A restarted node also
+//! reports events that were never replicated, and peers list the winner of an election as the leader before it has its epoch.
 
 use std::hash::{Hash, Hasher};
 
@@ -17,7 +17,7 @@ use crate::address::Address;
 
 /// The number of epochs remembered. A frozen leader reports its old one when it continues.
 const EPOCH_LIMIT: usize = 8;
-/// The number of losses whose copies are protected.
+/// The number of losses remembered. Those without copies are dropped first.
 const LOSS_LIMIT: usize = 8;
 /// The seconds after which the time of an unchanged position is saved again.
 const TIME_STEP: i64 = 300;
@@ -64,7 +64,7 @@ pub(super) struct Evidence<'a> {
     pub(super) at: DateTime<Utc>,
 }
 
-/// A leader that its majority follows.
+/// A leader whose position counts.
 struct Leader<'a> {
     name: Name,
     view: &'a Gossip,
@@ -110,7 +110,10 @@ impl Losses {
 
     fn confirm(&mut self, loss: EventLoss, state: &mut ClusterState) {
         self.committed.iter_mut().for_each(|committed| committed.position = loss.from);
-        add(&mut self.confirmed, loss, LOSS_LIMIT);
+        if self.confirmed.len() >= LOSS_LIMIT {
+            self.confirmed.remove(self.confirmed.iter().position(|loss| loss.copies.is_empty()).unwrap_or_default());
+        }
+        self.confirmed.push(loss);
         state.changes.push(ClusterChange::EventsLost);
     }
 
@@ -119,8 +122,9 @@ impl Losses {
         if self.epochs.contains(&leader.epoch) || leader.epoch_start >= committed.position {
             return None;
         }
-        // A single configured address can lead to any node.
-        let has_names = state.setup.configured.len() > 1;
+        // A single configured address can lead to any node. And names move to a cluster that has received a copy of all events.
+        let is_copy = leader.epoch_start == 0 && leader.entry.indexed >= Some(committed.position);
+        let has_names = state.setup.configured.len() > 1 && !is_copy;
         let was_member = |address: &Address| {
             committed.removed.contains(address) || committed.holders.iter().any(|holder| holder.address == *address)
         };
@@ -184,8 +188,9 @@ impl<'a> Evidence<'a> {
         let view = successes(self.responses).find(|view| view.own_member() == Some(entry))?;
         let epoch = entry.epoch.as_ref()?;
         let leader = Leader { name, view, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
-        let voters = state.size.cap(self.live_voters().count());
-        (self.live_voters().filter(|entry| leader.leads(entry)).count() > voters / 2).then_some(leader)
+        let is_followed =
+            self.live_voters().filter(|entry| leader.leads(entry)).count() > self.live_voters().count() / 2;
+        (is_followed || state.lone_leader.is_some()).then_some(leader)
     }
 
     /// Returns whether a node other than its leader reports the epoch of a loss as its own.

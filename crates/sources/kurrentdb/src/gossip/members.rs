@@ -92,6 +92,11 @@ impl KnownMember {
         self.addresses().any(|known| known == address)
     }
 
+    /// Returns whether it is dead, and these views list it neither as a member nor as a seed. A lasting name may still return.
+    fn has_left(&self, views: &[&Gossip]) -> bool {
+        !self.is_alive() && self.alias().is_none() && !views.iter().any(|view| self.is_listed_in(view))
+    }
+
     fn is_replica_at(&self, address: &Address) -> bool {
         self.is_read_only && (self.address == *address || self.name() == address.name())
     }
@@ -187,10 +192,20 @@ impl Members {
         }
     }
 
-    /// Removes the voters beyond `size` that were never seen alive, oldest first.
-    pub(super) fn remove_found_dead(&mut self, size: usize, turnover: &mut Turnover) {
-        let found_dead = std::mem::take(&mut turnover.found_dead);
+    /// Removes the voters beyond `size` that were never seen alive, oldest first. `views`: those that have a leader.
+    pub(super) fn remove_found_dead(
+        &mut self,
+        size: usize,
+        views: &[&Gossip],
+        settings: &GossipSettings,
+        turnover: &mut Turnover,
+    ) {
+        let found_dead = turnover.found_dead.clone();
         let is_known_voter = |member: &KnownMember| !member.is_read_only && !found_dead.contains(&member.address);
+        // A dead member that its peers list is a better name than one that has left the gossip.
+        let has_left =
+            |voter: &&KnownMember| !views.is_empty() && voter.has_left(views) && !settings.lists(&voter.name());
+        let size = size + self.voters().filter(has_left).count();
         for address in &found_dead {
             if self.voters().count() <= size || self.get(address).is_none_or(|member| member.is_read_only) {
                 continue;
@@ -214,8 +229,9 @@ impl Members {
         turnover: &mut Turnover,
     ) {
         let has_old_voters = !self.has_only_new_voters();
+        let found_dead = std::mem::take(&mut turnover.found_dead);
         while self.voters().count() > size {
-            let dead = || self.voters().filter(|member| !member.is_alive());
+            let dead = || self.voters().filter(|member| !member.is_alive() && !found_dead.contains(&member.address));
             let Some(new) = self.newcomer(|member| !member.is_read_only) else {
                 // After a resize, a node that is still configured or has died last is the most likely to be needed.
                 let removed = dead().min_by_key(|member| (settings.lists(&member.name()), member.dead_since));
@@ -290,12 +306,9 @@ impl Members {
         self.voters().all(|voter| !voter.is_alive() || voter.joined_at.is_some())
     }
 
-    /// Removes the dead voters that these views list neither as members nor as seeds. A lasting name may still return.
+    /// Removes the dead voters that have left these views.
     pub(super) fn remove_unlisted(&mut self, views: &[&Gossip], turnover: &mut Turnover) {
-        let is_listed = |voter: &KnownMember| views.iter().any(|view| voter.is_listed_in(view));
-        while let Some(voter) =
-            self.last_died(|member| !member.is_read_only && member.alias().is_none() && !is_listed(member))
-        {
+        while let Some(voter) = self.last_died(|member| !member.is_read_only && member.has_left(views)) {
             self.remove(&voter.address.clone(), turnover);
         }
     }

@@ -11,10 +11,11 @@ use tidegate_event::{Cursor, Name};
 
 use super::GossipSettings;
 use super::losses::Losses;
-use super::majority::MajorityMemory;
+use super::majority::Majority;
 use super::members::{Members, Standby};
 use super::size::SizeMemory;
 use super::starts::Starts;
+use super::terms::Terms;
 use super::tracker::Move;
 use crate::cursor::Parts;
 
@@ -28,7 +29,8 @@ pub(super) struct Memory {
     pub(super) added: Option<Vec<Name>>,
     pub(super) strangers: Vec<Name>,
     pub(super) moved: Option<Move>,
-    pub(super) majority: MajorityMemory,
+    pub(super) majority: Majority,
+    pub(super) terms: Terms,
     pub(super) losses: Losses,
     pub(super) members: Members,
     pub(super) size: SizeMemory,
@@ -44,7 +46,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) added: &'a [Name],
     pub(super) strangers: &'a [Name],
     pub(super) moved: Option<&'a Move>,
-    pub(super) majority: &'a MajorityMemory,
+    pub(super) majority: &'a Majority,
+    pub(super) terms: &'a Terms,
     pub(super) losses: &'a Losses,
     pub(super) members: &'a Members,
     pub(super) size: &'a SizeMemory,

@@ -35,6 +35,8 @@ pub(crate) struct Positions {
     pub(crate) leader_has_failures: bool,
     /// Whether they show successful appends since the last round.
     pub(crate) leader_has_appended: bool,
+    /// Whether it stays the leader without showing a majority. It may then commit without the nodes that do not follow it.
+    pub(crate) leader_is_lone: bool,
     leader: Option<Leader>,
 }
 
@@ -94,6 +96,7 @@ impl Positions {
             starting: BTreeMap::new(),
             leader_has_failures: false,
             leader_has_appended: false,
+            leader_is_lone: false,
             leader: None,
         }
     }
@@ -165,7 +168,7 @@ impl Positions {
     ) -> Option<()> {
         let entry = entries.get(name)?;
         let (written, flushed, indexed) = (entry.written?, entry.flushed?, entry.indexed?);
-        let durable = flushed.min(flushed_by_majority(entries, voters)?);
+        let durable = flushed.min(self.flushed_by_majority(entries, voters)?);
         let now = Moment { at, stamp: entry.stamp };
         // A shorter log has been restored or truncated.
         let last = self.leader.take().filter(|leader| leader.name == *name && leader.written <= written);
@@ -201,6 +204,17 @@ impl Positions {
             progress.commits = Commits::Seen;
         }
         Some(())
+    }
+
+    /// Returns the position that a majority has on its disks. Dead members do not count, because the gossip keeps replaced ones.
+    fn flushed_by_majority(&self, entries: &Entries, voters: usize) -> Option<u64> {
+        let live = entries.values().filter(|member| member.alive && !member.read_only);
+        let counted = live.filter(|member| !self.leader_is_lone || member.is_settled());
+        let mut positions: Vec<Option<u64>> = counted.map(|member| member.flushed).collect();
+        positions.sort_unstable_by(|a, b| b.cmp(a));
+        // There is a leader, so these members suffice for a commit, even if the expected size is larger.
+        let voters = if voters / 2 < positions.len() { voters } else { positions.len() };
+        *positions.get(voters / 2)?
     }
 }
 
@@ -247,16 +261,6 @@ fn duration(seconds: f64) -> Duration {
 
 fn is_starting(member: &GossipMember) -> bool {
     member.state == "Initializing"
-}
-
-/// Returns the position that a majority has on its disks. Dead members do not count, because the gossip keeps replaced ones.
-fn flushed_by_majority(entries: &Entries, voters: usize) -> Option<u64> {
-    let live = entries.values().filter(|member| member.alive && !member.read_only);
-    let mut positions: Vec<Option<u64>> = live.map(|member| member.flushed).collect();
-    positions.sort_unstable_by(|a, b| b.cmp(a));
-    // There is a leader, so the live members are a majority, even if the expected size is too large.
-    let voters = if voters / 2 < positions.len() { voters } else { positions.len() };
-    *positions.get(voters / 2)?
 }
 
 /// Returns the live voting members that do not have the log up to `end` on their disks.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::LEADER_PROOF;
 use tidegate_event::{ClusterSize, ClusterState, Name, Presence, SizeSource};
 
 use super::entries::Entries;
@@ -15,8 +16,6 @@ use crate::address::Address;
 
 /// The number of consecutive rounds with the same number of live voters after which that number is expected.
 const ROUNDS_TO_LEARN: u32 = 3;
-/// The seconds after which a leader has proved that it has a majority. Without one, it steps down within 4 s.
-const LASTING: f64 = 15.0;
 /// The seconds after which more live voters show a larger cluster. The gossip lists a replaced pod as alive for a moment.
 const GROWN: f64 = 2.0 * NOTICE_TIME as f64;
 /// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
@@ -277,13 +276,10 @@ impl SizeTracker {
         if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible && !may_be_overlap {
             (saved.assumed, saved.is_learned) = (Some(live), true);
         }
-        // The live voters of a lasting leader are a majority, so the size is at most twice their number, less one.
-        let has_lasted = live > 1 && steady.led_since.is_some_and(|since| now - since >= LASTING);
-        if has_lasted && !is_certain && saved.assumed >= Some(2 * live - 1) {
-            saved.assumed = Some(2 * live - 1);
-            if state.size.is_in_doubt {
-                saved.explain_all();
-            }
+        // The live voters of a lasting leader are a majority, so a larger size than twice their number, less one, is unlikely.
+        let has_lasted = live > 1 && steady.led_since.is_some_and(|since| now - since >= LEADER_PROOF.as_secs_f64());
+        if has_lasted && !is_certain && state.size.is_in_doubt && saved.assumed == Some(2 * live - 1) {
+            saved.explain_all();
         }
         if saved.suspects.is_empty() || live >= saved.possible {
             saved.explain_all();

@@ -21,6 +21,7 @@ use super::positions::Positions;
 use super::response::{Gossip, GossipMember};
 use super::size::SizeTracker;
 use super::starts::{StartCount, Starts};
+use super::terms::Terms;
 use super::{GossipSettings, NodeGossip, Outcome, entries, successes, views};
 use crate::address::Address;
 use crate::latest::Calls;
@@ -40,6 +41,7 @@ pub(crate) struct ClusterTracker {
     starts: Starts,
     positions: Positions,
     majority: Majority,
+    terms: Terms,
     losses: Losses,
     pub(super) screening: Screening,
     /// The addresses that were added to the configuration, and have not led to the cluster yet.
@@ -94,7 +96,8 @@ impl ClusterTracker {
             history: memory.history,
             starts: memory.starts,
             positions: Positions::new(settings.intervals.pace),
-            majority: Majority::new(memory.majority),
+            majority: memory.majority,
+            terms: memory.terms,
             screening: Screening::default(),
             added: memory.added.unwrap_or_default(),
             strangers: memory.strangers,
@@ -120,7 +123,8 @@ impl ClusterTracker {
             added: &self.added,
             strangers: &self.strangers,
             moved: self.moved.as_ref(),
-            majority: &self.majority.saved,
+            majority: &self.majority,
+            terms: &self.terms,
             losses: &self.losses,
             members,
             size: &self.size.saved,
@@ -164,7 +168,8 @@ impl ClusterTracker {
         let mut state = cluster_state(&views, size, remembered.collect());
         state.removed = removed;
         state.setup = self.setup(seen.steady);
-        state.lone_leader = self.majority.lone_leader(&state);
+        #[expect(clippy::cast_possible_truncation, reason = "the cast saturates")]
+        self.terms.observe(&mut state, (self.seconds(seen) * 1_000.0) as i64);
         state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
         let entries = entries::collect(&comparison, &responses);
         self.losses.observe(
@@ -218,11 +223,10 @@ impl ClusterTracker {
         let led: Vec<&Gossip> = successes(responses).filter(|gossip| gossip.follows_leader()).collect();
         self.size.observe(&led, &entries, &self.members, &seen.uptimes);
         let limit = self.size.limit().max(self.size.saved.learned_voters()).unwrap_or_default();
-        self.majority.observe_sizes(&entries, &seen.reported_sizes, limit);
-        self.majority.observe_leader(responses, &entries, &seen.reported_sizes, self.seconds(seen));
+        self.majority.observe(&entries, &seen.reported_sizes, limit);
         self.members.remove_replicas(&self.settings, turnover);
         let Some(limit) = self.size.retired_beyond(&self.size(responses)) else { return };
-        self.members.remove_found_dead(limit, turnover);
+        self.members.remove_found_dead(limit, &led, &self.settings, turnover);
         // Without a leader, the views are too incomplete to remove a known member.
         if !led.is_empty() {
             self.members.remove_excess_voters(limit, &led, seen.steady.timestamp(), &self.settings, turnover);
@@ -264,6 +268,7 @@ impl ClusterTracker {
         let leader = state.leader();
         self.positions.leader_has_failures = leader.is_some_and(|leader| seen.calls.overloaded.contains(&leader.name));
         self.positions.leader_has_appended = leader.is_some_and(|leader| seen.calls.appending.contains(&leader.name));
+        self.positions.leader_is_lone = state.lone_leader.is_some();
         let leader = leader.map(|leader| &leader.member);
         let progress = self.positions.of_round(&entries, leader, state.size.voters, seen.steady);
         for node in &mut state.nodes {

@@ -103,7 +103,7 @@ fn even_voters(state: &ClusterState) -> Option<String> {
 
 fn dead_replicas(round: &Round) -> Option<String> {
     let names = &round.dead_replicas;
-    let safeguard = safeguard::for_nodes(&round.state, names);
+    let safeguard = safeguard::for_copies(&round.state, names);
     let remedy =
         safeguard.as_deref().unwrap_or("Start them, unless they were removed on purpose").trim_end_matches('.');
     (!names.is_empty()).then(|| format!("lists dead read-only replicas: {}. {remedy}", names.join(", ")))

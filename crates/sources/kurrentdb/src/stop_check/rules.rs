@@ -11,8 +11,13 @@ const ELECTION: &str = "An election is running, or has just ended.";
 
 /// Judges the node with this name. `first` is the state at the start of the check.
 pub(super) fn judge(name: &str, first: &ClusterState, later: &[ClusterState]) -> StopCheck {
+    let last = later.last().unwrap_or(first);
+    // A script that stops a node also starts it again.
+    if let Some(advice) = find(name, last).ok().and_then(|node| safeguard::for_copies(last, node.names())) {
+        return StopCheck { reasons: vec![advice], is_final: true, ..StopCheck::default() };
+    }
     let mut check = judge_majority(name, first, later);
-    check.notes.extend(safeguard::for_members(later.last().unwrap_or(first)));
+    check.notes.extend(safeguard::for_members(last));
     check
 }
 

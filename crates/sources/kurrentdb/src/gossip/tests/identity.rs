@@ -70,8 +70,7 @@ fn halves_of_a_split_cluster_belong_together() {
         all
     };
     assert_eq!(foreign(&mut pipeline, halves()), NONE);
-    let issue = pipeline.issue_after_two_rounds(halves).expect("bad");
-    assert!(issue.summary.starts_with("Node node3.kdb.example.net:2113 acts as a second leader"), "{}", issue.summary);
+    assert_eq!(pipeline.track(halves()).state.leaders.len(), 2);
 }
 
 #[test]
@@ -135,6 +134,7 @@ fn lone_leader_at_a_known_address_is_a_survivor_only_if_it_continues_the_log() {
         alone.members = vec![own];
         let mut all = responses(&OTHER_ONLY);
         all[1].1 = Ok(alone);
+        assert!(pipeline.track(all.clone()).state.leaders.is_empty(), "it has not stayed the leader yet");
         let state = pipeline.track(all).state;
         assert_eq!(state.leader().is_some(), is_survivor, "{elections} elections, {bytes} bytes");
         assert_eq!(state.lone_leader.as_deref(), is_survivor.then_some(NODE2));

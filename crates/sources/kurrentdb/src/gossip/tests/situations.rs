@@ -5,6 +5,8 @@ use super::*;
 /// A situation, the expected number of voters, the response of each node, and the headlines of the issues.
 type Case = (&'static str, Option<u32>, &'static [&'static str], &'static [&'static str]);
 
+const SPLIT_BRAIN: [&str; 3] = ["split-brain.node1", "split-brain.node2", "split-brain.node3"];
+
 #[rustfmt::skip]
 const CASES: &[Case] = &[
     ("healthy", Some(3), &HEALTHY, &[]),
@@ -15,7 +17,7 @@ const CASES: &[Case] = &[
     ("dead, just noticed by one", Some(3), &["dead-node-detecting.node1", "dead-node-detecting.node2", "-"], &["Node node3 does not respond"]),
     ("dead and removed, still asked", None, &["dead-node-removed.node1", "dead-node-removed.node2", "-"], &["Node node3 is down"]),
     ("dead and removed, size known", Some(3), &["dead-node-removed.node1", "dead-node-removed.node2"], &["A member is missing"]),
-    ("split brain", Some(3), &["split-brain.node1", "split-brain.node2", "split-brain.node3"], &["Node node3 is cut off from the others"]),
+    ("split brain, an outage if it lasts", Some(3), &SPLIT_BRAIN, &[]),
     ("split brain in one view", None, &["-", "split-brain-one-view.node2", "-"], &["Node node1 does not respond", "Node node3 does not respond"]),
     ("partition", Some(3), &["partition.node1", "partition.node2", "partition.node3"], &["Node node3 is cut off from the others"]),
     ("election", Some(3), &["-", "election.node2", "election.node3"], &["Node node1 is down", "Node node2 is stuck in state Unknown", "Node node3 is stuck in state Unknown"]),
@@ -74,6 +76,13 @@ fn passing_situation_opens_nothing_and_open_issues_close() {
             "{name}: {closed:?}"
         );
     }
+}
+
+#[test]
+fn leader_that_is_cut_off_counts_next_to_its_successor_only_if_it_stays() {
+    let mut pipeline = Pipeline::new(Some(3));
+    let leaders = [1, 2].map(|_| pipeline.track(responses(&SPLIT_BRAIN)).state.leaders.len());
+    assert_eq!(leaders, [1, 2]);
 }
 
 #[test]

@@ -1,0 +1,94 @@
+//! Finds the nodes that stay the leader. Such a node accepts writes, because it would step down without a majority.
+//!
+//! The gossip may not show that majority: replication has its own port, and a node with `ClusterSize=1` needs no follower.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::{LEADER_PROOF, to_ms};
+use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence};
+
+/// The term of each member whose last response said that it leads.
+#[derive(Debug, Default, Hash, Serialize, Deserialize)]
+pub(super) struct Terms(BTreeMap<Name, Term>);
+
+#[derive(Debug, Hash, Serialize, Deserialize)]
+struct Term {
+    process: Option<Name>,
+    epoch: Option<Name>,
+    leads: Age,
+    /// `None` while it lists a majority as its followers.
+    lacks_majority: Option<Age>,
+}
+
+/// How long the responses of a node have shown something. It has no end time, so that a steady cluster causes no write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Age {
+    /// In milliseconds.
+    Since(i64),
+    Proven,
+}
+
+impl Terms {
+    /// Processes a round, and adds the nodes that stay the leader to its state. `now`: the time of the nodes, in milliseconds.
+    pub(super) fn observe(&mut self, state: &mut ClusterState, now: i64) {
+        self.0.retain(|member, _| state.nodes.iter().any(|node| node.member == *member));
+        for node in state.nodes.iter().filter(|node| node.presence == Presence::Up) {
+            let last = self.0.remove(&node.member);
+            if node.role == Some(MemberRole::Leader) {
+                self.0.insert(node.member.clone(), Term::after(last, node, state.lacks_majority(node), now));
+            }
+        }
+        // A node that has reported the size 1 needs no further proof.
+        let is_size_one = state.size.of_leader == Some(1);
+        let lone = self.leading(state, |term| term.is_lone() || (is_size_one && term.lacks_majority.is_some()));
+        state.lone_leader = lone.first().map(|node| node.name.clone());
+        let mut leaders: Vec<Name> = lone.iter().map(|node| node.member.clone()).chain(state.leaders.clone()).collect();
+        // A leader that was just cut off keeps its role for some seconds, so it does not count next to its successor.
+        if leaders.is_empty() {
+            leaders.extend(self.leading(state, |term| term.leads == Age::Proven).into_iter().map(|node| node.member));
+        }
+        leaders.sort();
+        leaders.dedup();
+        state.leaders = leaders;
+    }
+
+    /// Returns the nodes that lead in this round, and whose term is selected.
+    fn leading(&self, state: &ClusterState, is_selected: impl Fn(&Term) -> bool) -> Vec<NodeState> {
+        let leads = |node: &&NodeState| {
+            let term = self.0.get(&node.member).filter(|term| term.process == node.instance);
+            node.role == Some(MemberRole::Leader) && term.is_some_and(&is_selected)
+        };
+        state.voters().filter(leads).cloned().collect()
+    }
+}
+
+impl Term {
+    /// Returns the term after a further response of the leader.
+    fn after(last: Option<Self>, node: &NodeState, lacks_majority: bool, now: i64) -> Self {
+        // A lone leader elects itself again whenever a peer arrives.
+        let continues = |term: &Self| term.epoch == node.epoch || (term.is_lone() && lacks_majority);
+        let last = last.filter(|term| term.process == node.instance).filter(continues);
+        Self {
+            process: node.instance.clone(),
+            epoch: node.epoch.clone(),
+            leads: Age::after(last.as_ref().map(|term| term.leads), now),
+            lacks_majority: lacks_majority.then(|| Age::after(last.and_then(|term| term.lacks_majority), now)),
+        }
+    }
+
+    fn is_lone(&self) -> bool {
+        self.lacks_majority == Some(Age::Proven)
+    }
+}
+
+impl Age {
+    fn after(last: Option<Self>, now: i64) -> Self {
+        match last {
+            Some(Self::Since(since)) if now - since < to_ms(LEADER_PROOF) => Self::Since(since.min(now)),
+            Some(_) => Self::Proven,
+            None => Self::Since(now),
+        }
+    }
+}
