@@ -6,7 +6,9 @@ mod changes;
 mod comparison;
 mod examples;
 mod file;
+mod operator;
 mod picture;
+pub(crate) mod remedies;
 mod site;
 mod story;
 
@@ -22,17 +24,7 @@ use crate::oracle::Judgement;
 const SETTLING: Duration = Duration::from_secs(125);
 
 pub(crate) async fn play(story: &Story, prints_answers: bool) -> Judgement {
-    let mut site = Site::start(story).await;
-    site.run(Duration::from_secs(95)).await;
-    for (change, is_unseen) in &story.changes {
-        if *is_unseen {
-            site.agent.stop().await;
-        }
-        site.apply(*change).await;
-        site.note_move();
-        site.agent.start();
-        site.run(change.time_to_notice()).await;
-    }
+    let mut site = live_through(story).await;
     let mut fresh = Agent::with_source(site.agent.source.clone(), site.clock);
     fresh.start();
     site.run(SETTLING).await;
@@ -45,4 +37,20 @@ pub(crate) async fn play(story: &Story, prints_answers: bool) -> Judgement {
     judgement.errors.extend(comparison::check_stop(&site, &first).await);
     advice::follow(&mut site, &first, &mut judgement).await;
     judgement
+}
+
+/// Starts the clusters and the first agent, and applies the changes.
+async fn live_through(story: &Story) -> Site {
+    let mut site = Site::start(story).await;
+    site.run(Duration::from_secs(95)).await;
+    for (change, is_unseen) in &story.changes {
+        if *is_unseen {
+            site.agent.stop().await;
+        }
+        site.apply(*change).await;
+        site.note_move();
+        site.agent.start();
+        site.run(change.time_to_notice()).await;
+    }
+    site
 }

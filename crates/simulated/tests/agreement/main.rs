@@ -1,5 +1,6 @@
 //! Plays random histories of random clusters. The alerts, the page, `health`, `--ok-to-stop` and `check --probe` must then
-//! agree with the mock's own state, or report that they cannot tell. The module `life` adds migrations, resizes and edits.
+//! agree with the mock's own state, or report that they cannot tell. The module `life` adds migrations, resizes and edits,
+//! and an operator who follows the remedies.
 //!
 //! ```text
 //! SEEDS=0..2000 cargo test -p tidegate-simulated -p tidegate-features --test agreement -- --nocapture
@@ -46,6 +47,11 @@ fn all_surfaces_agree_with_the_cluster() {
 #[test]
 fn the_agent_agrees_with_a_fresh_one_after_changes_of_the_cluster() {
     check_seeds(few_or_all(0..2, 0..30), life::Story::new, &life::play);
+}
+
+#[test]
+fn following_a_remedy_ends_no_writes_and_erases_no_last_copy() {
+    check_seeds(few_or_all(0..2, 0..40), life::Story::with_hidden_cause, &life::remedies::play);
 }
 
 fn check_seeds<P: Debug>(default: Range<u32>, new_plan: fn(u32) -> P, judge: &impl AsyncFn(&P, bool) -> Judgement) {

@@ -12,8 +12,9 @@ const START: Duration = Duration::from_secs(20);
 
 impl Site {
     pub(super) async fn apply(&mut self, change: Change) {
-        let mut voters = self.voters();
+        let (mut voters, mut followers) = (self.voters(), self.voters());
         voters.retain(|voter| self.runs(*voter));
+        followers.retain(|voter| !self.blue.leaders().contains(voter));
         let all: Vec<Host> = self.members.keys().copied().collect();
         let pick = |number: usize| voters[number % voters.len()];
         match change {
@@ -43,6 +44,17 @@ impl Site {
                 self.blue.set_cluster_size(pick(node), 1);
                 self.restart_cluster(&[pick(node)], None).await;
             }
+            Change::StrayFollower(node) => self.restart_with_size(&[followers[node % followers.len()]], 1).await,
+            Change::AllAlone => {
+                for voter in &voters {
+                    self.blue.set_cluster_size(*voter, 1);
+                }
+                self.restart_cluster(&voters, None).await;
+            }
+            Change::PortClosed(rule) => followers.iter().for_each(|node| self.blue.close_http_port(*node, rule)),
+            Change::LeaderRestarts => self.blue.leaders().into_iter().for_each(|leader| self.blue.restart(leader)),
+            Change::PeerRestarts(_) if followers.is_empty() => {}
+            Change::PeerRestarts(node) => self.blue.restart(followers[node % followers.len()]),
             Change::Restore => self.restart_cluster(&all, Some(self.backup)).await,
             Change::VolumesLost => self.restart_cluster(&voters[..=voters.len() / 2], Some(Backup::EMPTY)).await,
             Change::PowerFailure => self.restart_cluster(&all, None).await,

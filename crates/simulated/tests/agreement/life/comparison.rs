@@ -61,6 +61,7 @@ impl<'a> Truth<'a> {
             Problem::Moved if self.is_green => Some("that the addresses led to another cluster"),
             Problem::EventsLost => Some("events that the cluster no longer has"),
             Problem::Node(machine) if !self.site.runs(*machine) => Some("a node that is down"),
+            Problem::Members if self.size() == 1 => Some("that a lone leader had peers"),
             Problem::Node(machine) if self.is_left_behind(*machine) => Some("a replica that is left behind"),
             Problem::Node(machine) if *machine > GREEN && !self.is_green => Some("a dead node whose address is reused"),
             Problem::File if self.is_file_outdated() => Some("why the configuration is outdated"),

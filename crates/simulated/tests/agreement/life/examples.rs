@@ -11,15 +11,21 @@ use tidegate_status::HealthReport;
 use super::file::Style;
 use super::site::{BALANCER, Site, address};
 use super::story::{Change, Story};
+use crate::agent::Agent;
 
 const MINUTE: Duration = Duration::from_mins(1);
 
 /// Starts three voters. Each test needs its own `number`, for its port.
 async fn start(number: u32, style: Style) -> Site {
+    start_with(number, style, false).await
+}
+
+async fn start_with(number: u32, style: Style, takes_turns: bool) -> Site {
     let story = Story {
         voters: 3,
         replicas: 0,
         style,
+        takes_turns,
         reads_size: false,
         has_expected_nodes: true,
         ..Story::new(4_980 + number)
@@ -63,11 +69,12 @@ async fn a_loss_opens_once_and_only_a_person_closes_it() {
     assert!(!first.stale && !first.is_recovered());
 
     play(&mut site, Change::Restore).await;
-    let both = open(&site, "events-lost").await;
-    assert_eq!(both.len(), 2);
-    for issue in both {
-        site.agent.handle().close_stale(issue.episode, "anna").await.expect("closed");
-    }
+    let [second] = &open(&site, "events-lost").await[..] else { panic!("not one issue") };
+    let last =
+        site.agent.events.lock().expect("no panic").iter().rfind(|event| event.episode == first.episode).cloned();
+    assert!(last.is_some_and(|event| event.is_closed() && event.cause.starts_with("Replaced by")));
+    assert!(second.remedy.ends_with(&format!("`tidegate close {}`", second.key.id())), "{}", second.remedy);
+    site.agent.handle().close_stale(second.episode, "anna").await.expect("closed");
     site.run(MINUTE).await;
     site.agent.stop().await;
     play(&mut site, Change::PowerFailure).await;
@@ -89,7 +96,7 @@ async fn all_advice_protects_the_last_copy_until_it_has_joined() {
     log_crash(&site, 3).await;
     let usual = open(&site, "node-fatal").await.remove(0).remedy;
     play(&mut site, Change::VolumesLost).await;
-    let advice = format!("Stop {}, disable its automatic restart, and copy", site.blue.address(3));
+    let advice = format!("Disable the automatic restart of {}, and copy", site.blue.address(3));
     for kind in ["events-lost", "cluster-consensus", "node-fatal"] {
         let remedy = open(&site, kind).await.remove(0).remedy;
         assert!(remedy.starts_with(&advice), "{kind}: {remedy}");
@@ -98,37 +105,130 @@ async fn all_advice_protects_the_last_copy_until_it_has_joined() {
     let source = site.agent.source.clone().remembering(cursor.expect("a cursor"));
     let check = site.run_during(source.ok_to_stop(&site.blue.address(2))).await;
     assert!(check.notes.concat().contains(&advice), "{check:?}");
+    let check = site.run_during(source.ok_to_stop(&site.blue.address(3))).await;
+    assert!(check.is_final && check.reasons.concat().starts_with(&advice), "{check:?}");
 
-    site.blue.start(3);
-    site.run(5 * MINUTE).await;
+    for _ in 0..3 {
+        site.blue.start(3);
+        site.run(2 * MINUTE).await;
+    }
     assert_eq!(open(&site, "node-fatal").await[0].remedy, usual);
     assert!(open(&site, "events-lost").await[0].remedy.starts_with("To restore the events"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_remedy_starts_the_peers_of_a_lone_leader() {
+async fn the_advice_for_a_lone_leader_lasts_through_restarts_of_the_agent_and_its_peers() {
     let mut site = start(3, Style::All).await;
-    let advice = format!("Keep all nodes except {} stopped", site.blue.address(1));
-    for (change, kind, count) in
-        [(Change::LoneSurvivor(0), "cluster-consensus", 2), (Change::Death(0), "cluster-unavailable", 1)]
-    {
-        play(&mut site, change).await;
-        let remedies: Vec<bool> = open(&site, kind).await.iter().map(|issue| issue.remedy.contains(&advice)).collect();
-        assert_eq!(remedies, vec![true; count], "{kind}");
+    let advice = format!("Start or restart no node yet. If {} runs with `ClusterSize=1`", site.blue.address(1));
+    play(&mut site, Change::LoneSurvivor(0)).await;
+    site.agent.stop().await;
+    play(&mut site, Change::PeerRestarts(0)).await;
+    assert_eq!((open(&site, "cluster-consensus").await.len(), open(&site, "cluster-unavailable").await.len()), (3, 0));
+    let events = site.agent.events.lock().expect("no panic").clone();
+    for event in events.iter().filter(|event| &**event.key.kind() == "cluster-consensus") {
+        assert!(event.remedy.starts_with(&advice), "{event:?}");
     }
+
+    play(&mut site, Change::Death(0)).await;
+    let remedy = open(&site, "cluster-unavailable").await.remove(0).remedy;
+    assert!(remedy.contains("Start it if it has stopped"), "the advice does not prolong an outage: {remedy}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lone_leader_is_recognised_by_its_commits_although_its_peers_run() {
+async fn an_idle_lone_leader_does_not_wait_for_the_nodes_that_it_rejects() {
     let mut site = start(4, Style::All).await;
-    site.agent.stop().await;
-    site.apply(Change::LoneSurvivor(0)).await;
-    site.blue.start(2);
-    site.run(MINUTE).await;
+    play(&mut site, Change::StrayFollower(0)).await;
+    site.blue.set_write_rate(0.0);
+    site.run(3 * MINUTE).await;
+    assert_eq!(open(&site, "cluster-unavailable").await, []);
+    let issues = open(&site, "cluster-consensus").await;
+    assert_eq!(issues.iter().filter(|issue| issue.remedy.contains("ClusterSize=1")).count(), 3, "{issues:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_seconds_of_a_leader_change_no_remedy() {
+    let mut site = start(11, Style::All).await;
+    play(&mut site, Change::Death(2)).await;
+    play(&mut site, Change::MajorityLost).await;
+    assert_eq!(open(&site, "cluster-unavailable").await.len(), 1);
+    let events = site.agent.events.lock().expect("no panic");
+    assert!(events.iter().all(|event| !event.remedy.contains("ClusterSize=1")), "{events:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_agent_prefers_none_of_several_lone_leaders() {
+    let mut site = start(12, Style::All).await;
+    site.apply(Change::AllAlone).await;
+    site.agent = Agent::with_source(site.agent.source.clone(), site.clock);
     site.agent.start();
     site.run(MINUTE).await;
-    let issues = open(&site, "cluster-consensus").await;
-    assert_eq!(issues.iter().filter(|issue| issue.remedy.starts_with("Keep all nodes")).count(), 2, "{issues:?}");
+    let events = site.agent.events.lock().expect("no panic");
+    let [event] = &events[..] else { panic!("not one alert: {events:?}") };
+    assert!(event.severity == Severity::Critical && event.summary.starts_with("Cluster orders has 3 leaders"));
+    assert!(event.remedy.contains("If one of ") && event.remedy.contains("ClusterSize=1"), "{}", event.remedy);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_member_that_its_peers_list_is_named_instead_of_a_retired_machine() {
+    let mut site = start(13, Style::Balancer).await;
+    site.agent.stop().await;
+    for number in [2, 3] {
+        site.blue.kill(number);
+        site.run(MINUTE).await;
+        site.blue.relocate(number, address(site.story.seed, 10 + number).ip());
+        site.blue.start(number);
+        site.run(MINUTE).await;
+        site.apply(Change::Expiry).await;
+    }
+    site.blue.kill(3);
+    site.run(MINUTE).await;
+    site.agent.start();
+    site.run(2 * MINUTE).await;
+    let nodes: Vec<Resource> =
+        open(&site, "cluster-consensus").await.iter().map(|issue| issue.key.resource().clone()).collect();
+    assert_eq!(nodes, [node(&site.blue.address(3))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_load_balancer_that_takes_turns_is_no_missing_node() {
+    let mut site = start_with(14, Style::Balancer, true).await;
+    play(&mut site, Change::MajorityLost).await;
+    play(&mut site, Change::Death(0)).await;
+    site.blue.set_seed(3, false);
+    for number in [1, 2] {
+        site.blue.start(number);
+    }
+    site.run(3 * MINUTE).await;
+    let nodes: Vec<Resource> =
+        open(&site, "cluster-consensus").await.iter().map(|issue| issue.key.resource().clone()).collect();
+    assert_eq!(nodes, [node(&site.blue.address(3))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_longer_log_at_new_addresses_is_a_migration_and_replaces_no_critical_loss() {
+    let mut site = start(15, Style::Names).await;
+    play(&mut site, Change::VolumesLost).await;
+    (1..=3).for_each(|number| site.green.kill(number));
+    for number in 1..=3 {
+        site.green.restore(number, Backup::EMPTY);
+        site.green.start(number);
+    }
+    site.green.set_write_rate(100_000.0);
+    site.run(MINUTE).await;
+    play(&mut site, Change::Migration { stops_former: true }).await;
+    let mut issues = open(&site, "events-lost").await;
+    issues.sort_by_key(|issue| issue.opened_at);
+    assert_eq!(issues.iter().map(|issue| issue.severity).collect::<Vec<_>>(), [Severity::Critical, Severity::Warning]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_further_loss_inherits_the_last_copy() {
+    let mut site = start(16, Style::All).await;
+    for _ in 0..10 {
+        play(&mut site, Change::VolumesLost).await;
+    }
+    let [issue] = &open(&site, "events-lost").await[..] else { panic!("not one issue") };
+    assert!(issue.remedy.contains(&site.blue.address(3)), "{}", issue.remedy);
 }
 
 #[tokio::test(start_paused = true)]
@@ -186,7 +286,7 @@ async fn the_last_copy_stays_protected_at_a_new_address_and_its_issue_outlasts_a
     site.blue.start(3);
     site.run(2 * MINUTE).await;
     let remedy = open(&site, "cluster-consensus").await.remove(0).remedy;
-    assert!(remedy.starts_with(&format!("Stop {}", site.blue.address(3))), "{remedy}");
+    assert!(remedy.starts_with(&format!("Disable the automatic restart of {}", site.blue.address(3))), "{remedy}");
     play(&mut site, Change::Migration { stops_former: false }).await;
     assert_eq!(open(&site, "events-lost").await.len(), 1);
 }

@@ -60,6 +60,7 @@ impl Picture {
             let problem = match &*text(&issue["kind"]) {
                 "cluster-unavailable" => Problem::Outage,
                 "events-lost" => Problem::EventsLost,
+                "cluster-consensus" if summary.contains("without showing a majority") => Problem::Members,
                 "cluster-consensus" if resource["node"].is_string() => Problem::Node(machine(&resource["node"])),
                 "cluster-consensus" if resource["part"].is_null() => Problem::Members,
                 "cluster-consensus" if resource["part"] == "migration" => Problem::Moved,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -65,7 +66,13 @@ impl Site {
         for name in (1..=blue.size()).map(|node| NAMES + node).chain([BALANCER]) {
             let listener = TcpListener::bind(address(seed, name)).await.expect("a free address");
             let names = Arc::clone(&names);
-            let hosts = move || names.lock().expect("no panic").get(&name).cloned().unwrap_or_default();
+            let (turn, step) = (AtomicUsize::new(0), usize::from(story.takes_turns));
+            let hosts = move || {
+                let mut hosts = names.lock().expect("no panic").get(&name).cloned().unwrap_or_default();
+                let first = turn.fetch_add(step, Ordering::Relaxed) % hosts.len().max(1);
+                hosts.rotate_left(first);
+                hosts
+            };
             tokio::spawn(forward(listener, move || hosts().into_iter().map(|host| address(seed, host)).collect()));
         }
         let clock = ScriptedClock(blue.now(), Instant::now());
@@ -145,6 +152,13 @@ impl Site {
         machines.iter().copied().find(|machine| self.runs(*machine)).unwrap_or(machines[0])
     }
 
+    /// Returns whether a leader of the first cluster commits writes within the next seconds.
+    pub(super) async fn commits_writes(&self) -> bool {
+        let before = self.blue.bytes_missing_from(&[]);
+        self.run(4 * TICK).await;
+        self.blue.bytes_missing_from(&[]) > before
+    }
+
     pub(super) async fn run(&self, time: Duration) {
         self.run_during(sleep(time)).await;
     }
@@ -167,6 +181,7 @@ impl Site {
 
 async fn serve(story: &Story, base: Host) -> (Cluster, Nodes) {
     let cluster = Cluster::builder().with_nodes(story.voters).with_replicas(story.replicas).with_spares(2);
+    let cluster = cluster.with_version(story.version);
     // The second cluster is idle, so that it stays behind the first one.
     let cluster = cluster.with_write_rate(if base == 0 { 4_096.0 } else { 0.0 });
     let cluster = cluster.with_random(Random::seeded(u64::from(story.seed) * 1_000 + base as u64)).build();
@@ -186,5 +201,8 @@ pub(super) fn address(seed: u32, host: Host) -> SocketAddr {
 
 /// Returns the hosts of the addresses in a text.
 pub(super) fn hosts_in(text: &str) -> Vec<Host> {
-    text.split(&own_network()).skip(1).filter_map(|rest| rest.split_once(':')?.0.parse().ok()).collect()
+    text.split(&own_network())
+        .skip(1)
+        .filter_map(|rest| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok())
+        .collect()
 }

@@ -3,15 +3,20 @@
 use std::time::Duration;
 
 use tidegate_base::Random;
+use tidegate_mock_kurrentdb::{Firewall, Version};
 
 use super::file::Style;
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent choices")]
 pub(crate) struct Story {
     pub(super) seed: u32,
     pub(super) voters: usize,
     pub(super) replicas: usize,
     pub(super) style: Style,
+    pub(super) version: Version,
+    /// Whether the load balancer gives each connection to the next node.
+    pub(super) takes_turns: bool,
     pub(super) reads_size: bool,
     pub(super) has_expected_nodes: bool,
     /// Whether the second cluster is restored from a backup of the first.
@@ -47,6 +52,15 @@ pub(super) enum Change {
     Rewrite(Style),
     /// The other voters end, and this one restarts with the size 1.
     LoneSurvivor(usize),
+    /// A follower restarts with the size 1.
+    StrayFollower(usize),
+    /// All voters restart with the size 1.
+    AllAlone,
+    /// A firewall closes the HTTP port of all followers.
+    PortClosed(Firewall),
+    LeaderRestarts,
+    /// A voter that does not lead restarts, or starts.
+    PeerRestarts(usize),
     /// All nodes restart with an early backup.
     Restore,
     /// All nodes end, and a majority returns without its data.
@@ -105,10 +119,41 @@ impl Story {
             voters: [3, 3, 5][below(3)],
             replicas: usize::from(below(4) == 0),
             style,
+            version: Version::default(),
+            takes_turns: false,
             reads_size: below(2) == 0,
             has_expected_nodes: below(3) > 0,
             is_green_restored: below(2) == 0,
             changes: [before, Some(main), after].into_iter().flatten().map(|change| (change, below(4) == 0)).collect(),
+        }
+    }
+
+    /// Creates a story with a fault whose cause the gossip does not show.
+    pub(crate) fn with_hidden_cause(seed: u32) -> Self {
+        use Change::{Death, Expiry, LeaderRestarts, PeerRestarts};
+        let mut random = Random::seeded(u64::from(seed) + (2 << 32));
+        let mut below = |limit: usize| usize::try_from(random.below(limit as u64)).expect("small");
+        let rules = [Firewall::Incoming, Firewall::BothDirections, Firewall::BetweenNodes];
+        let main = match below(12) {
+            0..3 => Change::PortClosed(rules[below(3)]),
+            3..6 => Change::StrayFollower(below(5)),
+            6..8 => Change::LoneSurvivor(below(5)),
+            8 => Change::AllAlone,
+            9 => Change::VolumesLost,
+            10 => Change::Restore,
+            _ => Change::MajorityLost,
+        };
+        let mut changes = vec![main];
+        for _ in 0..below(3) {
+            changes.push([LeaderRestarts, PeerRestarts(below(5)), PeerRestarts(0), Death(below(5)), Expiry][below(5)]);
+        }
+        Self {
+            style: Style::ALL[below(5)],
+            version: [Version::V24_10, Version::V26_1][below(2)],
+            takes_turns: below(2) == 0,
+            changes: changes.into_iter().map(|change| (change, below(4) == 0)).collect(),
+            // The other test uses the ports of the low seeds.
+            ..Self::new(seed + 2_500)
         }
     }
 }
