@@ -6,10 +6,16 @@ use tidegate_event::{ClusterState, IssueKey, Name};
 use crate::ClusterConsensus;
 use crate::consensus::list;
 use crate::kinds::commands::{RECOVERY, STATUS};
+use crate::remedy::plain_name;
+
+/// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
+pub(crate) const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
 
 /// Returns whether the advice differs between two states.
 pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
-    before.lone_leader != after.lone_leader || before.last_copies() != after.last_copies()
+    before.lone_leader != after.lone_leader
+        || before.former_lone_leader != after.former_lone_leader
+        || before.last_copies() != after.last_copies()
 }
 
 /// Returns the advice about the members, the dead seeds and the outdated addresses; `None` if all may start.
@@ -26,8 +32,21 @@ pub fn for_copies<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a 
     (!copies.is_empty()).then(|| keep_copies(&copies))
 }
 
-/// Returns the remedy that replaces that of a built-in issue.
-pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String> {
+/// Returns the remedy that replaces the `own` one of a built-in issue.
+pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Option<String> {
+    let advice = replacement(state, issue);
+    let may_start_nodes = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE].contains(&Kind::of(issue)?.name);
+    let Some(leader) = state.former_lone_leader.as_ref().filter(|_| may_start_nodes) else { return advice };
+    let condition = format!(
+        "If {} has run with `ClusterSize=1`, start no node yet, and follow {RECOVERY}. Otherwise: ",
+        plain_name(leader)
+    );
+    // After a restart, the issue has only the remedy that was sent.
+    let usual = advice.as_deref().unwrap_or(own);
+    Some(format!("{condition}{}", usual.strip_prefix(&condition).unwrap_or(usual)))
+}
+
+fn replacement(state: &ClusterState, issue: &IssueKey) -> Option<String> {
     let resource = issue.resource();
     match (Kind::of(issue)?.name, &resource.node, &resource.part) {
         (_, Some(_), _) => {
@@ -48,7 +67,7 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey) -> Option<String
 }
 
 pub(crate) fn for_lone_leader(state: &ClusterState) -> Option<String> {
-    state.lone_leader.as_ref().map(|_| check_size(&state.leaders))
+    state.lone_leader.as_ref().map(|_| check_size(&state.leaders) + if state.size.is_assumed() { SET_SIZE } else { "" })
 }
 
 /// Returns the advice for leaders without a visible majority. The gossip does not show which of the two causes applies.

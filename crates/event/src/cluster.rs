@@ -44,6 +44,8 @@ pub struct ClusterState {
     /// The node that stays the leader, although it lists no majority as its followers. It may run with `ClusterSize=1`, or a
     /// firewall may block the gossip.
     pub lone_leader: Option<Name>,
+    /// The last [`lone_leader`](Self::lone_leader), after it has stopped leading, until a leader shows a majority.
+    pub former_lone_leader: Option<Name>,
     /// The latest losses of committed events, oldest first. The last one may still await its [confirmation](ClusterChange::EventsLost).
     pub losses: Vec<EventLoss>,
 }
@@ -184,7 +186,7 @@ impl ClusterState {
         for node in &mut self.nodes {
             names.extend([&mut node.name, &mut node.member].into_iter().chain(&mut node.unreached_peers));
         }
-        names.extend(self.setup.names_mut().chain(&mut self.lone_leader));
+        names.extend(self.setup.names_mut().chain(&mut self.lone_leader).chain(&mut self.former_lone_leader));
         names.extend(self.losses.iter_mut().flat_map(|loss| loss.copies.iter_mut().chain([&mut loss.leader])));
         names.extend(self.broken_links.iter_mut().flat_map(|(from, to)| [from, to]));
         if let Commits::Waiting { nodes, .. } = &mut self.commits {

@@ -8,7 +8,7 @@ use super::words::{list, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
 use crate::remedy::plain_name;
-use crate::safeguard::check_size;
+use crate::safeguard::{SET_SIZE, check_size};
 
 /// The first state of a node. It lasts for minutes with a large database.
 pub(super) const STARTING: &str = "Initializing";
@@ -58,6 +58,7 @@ pub(super) enum NodeFault {
     FalseLeader,
     /// It stays the leader, but lists no majority as its followers.
     NoMajority {
+        is_size_assumed: bool,
         /// The nodes that respond, although it does not list them as alive.
         unreached: Vec<Name>,
     },
@@ -152,7 +153,7 @@ impl NodeFault {
             Self::BrokenLink { others, reached } => {
                 let reached =
                     if reached.is_empty() { String::new() } else { format!("; it reaches {}", list(reached)) };
-                format!("{node} responds, but it and {} list each other as dead{reached}.", list(others))
+                format!("{node} responds, but lists {} as dead, and is listed as dead in turn{reached}.", list(others))
             }
             Self::Unsettled { state } if &**state == STARTING => {
                 format!("{node} is in state {state}, in which it opens and verifies its database and its index.")
@@ -160,7 +161,7 @@ impl NodeFault {
             Self::Unsettled { state } => format!("{node} is in state {state}, which usually lasts for seconds."),
             Self::Leaderless { state } => format!("{node} is in state {state}, but follows no leader with a majority."),
             Self::FalseLeader => format!("{node} lists itself as leader, but the majority follows another node."),
-            Self::NoMajority { unreached } => {
+            Self::NoMajority { unreached, .. } => {
                 let unreached = if unreached.is_empty() {
                     String::new()
                 } else {
@@ -195,7 +196,9 @@ impl NodeFault {
                 "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \
                  nodes."
             ),
-            Self::NoMajority { .. } => check_size(std::slice::from_ref(node)),
+            Self::NoMajority { is_size_assumed, .. } => {
+                check_size(std::slice::from_ref(node)) + if *is_size_assumed { SET_SIZE } else { "" }
+            }
             Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
                 "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
             ),

@@ -51,7 +51,7 @@ impl Ledger {
     /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
     pub(super) fn remedy(&mut self, key: &IssueKey, own: Name) -> Name {
         let state = self.clusters.get(&key.resource().cluster);
-        let remedy = if let Some(advice) = state.and_then(|state| safeguard::for_issue(state, key)) {
+        let remedy = if let Some(advice) = state.and_then(|state| safeguard::for_issue(state, key, &own)) {
             self.replaced_remedies.insert(key.clone(), own);
             advice.into()
         } else {

@@ -15,8 +15,8 @@ const SKEW: f64 = 5.0;
 pub(super) const PLUGIN: Plugin = Plugin {
     kind: "auto-scavenge-failed",
     severity: Severity::Warning,
-    remedy: "Read the exception in the log, then restart the node if `tidegate health --ok-to-stop` allows it. Until \
-             then, start scavenges by hand.",
+    remedy: "Read the exception in the log, then restart the node. In a cluster, first run \
+             `tidegate health --ok-to-stop NODE`. Until the restart, start scavenges by hand.",
     failure,
     retry: |_| None,
     recovery,

@@ -12,8 +12,8 @@ const CHECK_POSITION: &str =
     "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
 const CHECK_READ: &str =
     "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`";
-const RAISE_LIMIT: &str =
-    "Raise HashCollisionReadLimit on each node, and restart each one when `tidegate health --ok-to-stop` allows it.";
+const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restart them one by one. In a cluster, run \
+    `tidegate health --ok-to-stop NODE` before each restart.";
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
 ///

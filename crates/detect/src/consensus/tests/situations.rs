@@ -92,8 +92,7 @@ fn broken_link_between_followers_is_one_issue() {
         response("b", 2, &["a Leader", "b Follower", "c -Follower"]),
         response("c", 3, &["a Leader", "b -Follower", "c Follower"]),
     ];
-    let expected =
-        "c: Nodes b and c cannot reach each other | c responds, but it and b list each other as dead; it reaches a.";
+    let expected = "c: Nodes b and c cannot reach each other | c responds, but lists b as dead, and is listed as dead in turn; it reaches a.";
     assert_eq!(issues(Some(3), &nodes), [expected]);
 }
 

@@ -314,3 +314,28 @@ async fn a_reused_address_does_not_end_an_outage_under_a_new_name() {
     play(&mut site, Change::Rewrite(Style::Names)).await;
     assert_eq!(open(&site, "cluster-unavailable").await.len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_remedies_name_a_lone_leader_after_it_has_stopped_until_a_majority_leads() {
+    let mut site = start(16, Style::Names).await;
+    (1..=3).for_each(|number| site.blue.kill(number));
+    site.blue.set_cluster_size(1, 1);
+    site.blue.start(1);
+    site.run(2 * MINUTE).await;
+    site.blue.kill(1);
+    site.run(MINUTE).await;
+    site.agent.stop().await;
+    site.agent.start();
+    site.run(MINUTE).await;
+    let issues = [open(&site, "cluster-unavailable").await, open(&site, "cluster-consensus").await].concat();
+    let has_condition =
+        |remedy: &str| remedy.starts_with("If ") && remedy.matches("has run with `ClusterSize=1`").count() == 1;
+    assert!(!issues.is_empty() && issues.iter().all(|issue| has_condition(&issue.remedy)), "{issues:?}");
+
+    for number in [2, 3] {
+        site.blue.start(number);
+    }
+    site.run(7 * MINUTE).await;
+    let issues = open(&site, "cluster-consensus").await;
+    assert!(!issues.is_empty() && !issues.iter().any(|issue| has_condition(&issue.remedy)), "{issues:?}");
+}

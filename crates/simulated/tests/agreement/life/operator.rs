@@ -36,6 +36,9 @@ impl<'a> Operator<'a> {
                 named = hosts.into_iter().map(|host| self.site.machine_at(host)).collect();
             }
             let is_met = match sentence.strip_prefix("If ") {
+                Some(condition) if condition.contains("has run with `ClusterSize=1`") => {
+                    named.iter().any(|one| self.site.blue.cluster_size(*one) == 1)
+                }
                 Some(condition) if condition.contains("ClusterSize=1") => named.iter().any(|one| self.is_alone(*one)),
                 Some(_) => false,
                 None => !(sentence.starts_with("To restore") || (postpones && sentence.starts_with("Then follow"))),
@@ -101,7 +104,7 @@ impl<'a> Operator<'a> {
     /// Follows "Recover a cluster", and chooses the longest log among the named nodes.
     async fn recover(&mut self, named: &[Host]) {
         let blue = &self.site.blue;
-        let has_reason = blue.lost_bytes() > 0 || self.machines().any(|machine| self.is_alone(machine));
+        let has_reason = blue.lost_bytes() > 0 || self.machines().any(|machine| blue.cluster_size(machine) == 1);
         if !has_reason {
             self.errors.push("a remedy recovers a cluster that has all its events");
         }

@@ -62,6 +62,8 @@ pub(super) struct Evidence<'a> {
     pub(super) entries: &'a Entries<'a>,
     pub(super) members: &'a Members,
     pub(super) at: DateTime<Utc>,
+    /// Whether the leader has proved that it stays the leader.
+    pub(super) has_lasting_leader: bool,
 }
 
 /// A leader whose position counts.
@@ -190,7 +192,7 @@ impl<'a> Evidence<'a> {
         let leader = Leader { name, view, entry, epoch: epoch.id.as_str().into(), epoch_start: epoch.start()? };
         let is_followed =
             self.live_voters().filter(|entry| leader.leads(entry)).count() > self.live_voters().count() / 2;
-        (is_followed || state.lone_leader.is_some()).then_some(leader)
+        (is_followed || self.has_lasting_leader).then_some(leader)
     }
 
     /// Returns whether a node other than its leader reports the epoch of a loss as its own.

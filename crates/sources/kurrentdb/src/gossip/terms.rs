@@ -8,9 +8,14 @@ use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{LEADER_PROOF, to_ms};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence};
 
-/// The term of each member whose last response said that it leads.
 #[derive(Debug, Default, Hash, Serialize, Deserialize)]
-pub(super) struct Terms(BTreeMap<Name, Term>);
+#[serde(default)]
+pub(super) struct Terms {
+    /// The term of each member whose last response said that it leads.
+    members: BTreeMap<Name, Term>,
+    /// The last lone leader, until a leader shows a majority. It may have events that the others lack.
+    last_lone: Option<Name>,
+}
 
 #[derive(Debug, Hash, Serialize, Deserialize)]
 struct Term {
@@ -33,11 +38,11 @@ enum Age {
 impl Terms {
     /// Processes a round, and adds the nodes that stay the leader to its state. `now`: the time of the nodes, in milliseconds.
     pub(super) fn observe(&mut self, state: &mut ClusterState, now: i64) {
-        self.0.retain(|member, _| state.nodes.iter().any(|node| node.member == *member));
+        self.members.retain(|member, _| state.nodes.iter().any(|node| node.member == *member));
         for node in state.nodes.iter().filter(|node| node.presence == Presence::Up) {
-            let last = self.0.remove(&node.member);
+            let last = self.members.remove(&node.member);
             if node.role == Some(MemberRole::Leader) {
-                self.0.insert(node.member.clone(), Term::after(last, node, state.lacks_majority(node), now));
+                self.members.insert(node.member.clone(), Term::after(last, node, state.lacks_majority(node), now));
             }
         }
         // A node that has reported the size 1 needs no further proof.
@@ -52,12 +57,23 @@ impl Terms {
         leaders.sort();
         leaders.dedup();
         state.leaders = leaders;
+
+        let shows_majority = |leader: &NodeState| leader.followers.is_some() && !state.lacks_majority(leader);
+        self.last_lone = state.lone_leader.clone().or(self.last_lone.take());
+        self.last_lone.take_if(|_| state.leader().is_some_and(shows_majority));
+        state.former_lone_leader = self.last_lone.clone().filter(|_| state.lone_leader.is_none());
+    }
+
+    /// Returns whether the only leader has proved that it stays the leader.
+    pub(super) fn has_lasting_leader(&self, state: &ClusterState) -> bool {
+        let lasting = self.leading(state, |term| term.leads == Age::Proven);
+        state.leader().is_some_and(|leader| state.lone_leader.is_some() || lasting.contains(leader))
     }
 
     /// Returns the nodes that lead in this round, and whose term is selected.
     fn leading(&self, state: &ClusterState, is_selected: impl Fn(&Term) -> bool) -> Vec<NodeState> {
         let leads = |node: &&NodeState| {
-            let term = self.0.get(&node.member).filter(|term| term.process == node.instance);
+            let term = self.members.get(&node.member).filter(|term| term.process == node.instance);
             node.role == Some(MemberRole::Leader) && term.is_some_and(&is_selected)
         };
         state.voters().filter(leads).cloned().collect()

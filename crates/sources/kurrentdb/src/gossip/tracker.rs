@@ -172,8 +172,15 @@ impl ClusterTracker {
         self.terms.observe(&mut state, (self.seconds(seen) * 1_000.0) as i64);
         state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
         let entries = entries::collect(&comparison, &responses);
+        let has_lasting_leader = self.terms.has_lasting_leader(&state);
         self.losses.observe(
-            Evidence { responses: &responses, entries: &entries, members: &self.members, at: seen.at },
+            Evidence {
+                responses: &responses,
+                entries: &entries,
+                members: &self.members,
+                at: seen.at,
+                has_lasting_leader,
+            },
             &mut state,
         );
         let progress = self.add_positions(&entries, seen, &mut state);

@@ -15,7 +15,7 @@ use super::site::{Site, now};
 use crate::client::TIMEOUT;
 
 const HEALTHY: [&str; 3] = ["LFF"; 3];
-const ALONE: [&str; 3] = ["LDD", "", ""];
+const ALONE: [&str; 3] = ["FDD", "", ""];
 
 async fn start(signals: Vec<Signal>) -> Site {
     start_with(&Arc::default(), signals).await
@@ -45,6 +45,7 @@ async fn headline_states_the_impact() {
     for (views, headline, state) in [
         (&ALONE[..], "Cluster orders accepts no writes.", "problem"),
         (&["LDF", "DLF", "LLF"], "Cluster orders has more than one leader.", "problem"),
+        (&["LDD", "", ""], "Cluster orders may accept no writes.", "problem"),
         (&["FDD"], "Cluster orders may accept no writes.", "problem"),
         (&["", "", ""], "Cluster orders cannot be reached, so its health is unknown.", "unknown"),
     ] {

@@ -60,8 +60,10 @@ fn an_outdated_leader_shows_no_loss_and_hides_none() {
 }
 
 #[test]
-fn a_leader_counts_only_with_its_majority_and_its_own_response() {
-    assert_eq!(losses(vec![round("c", 0, 0, GossipMember::is_live_leader); 3]), []);
+fn a_leader_counts_only_by_its_own_response_and_with_its_majority_or_after_it_has_stayed() {
+    let unfollowed = round("c", 0, 0, GossipMember::is_live_leader);
+    assert_eq!(losses(vec![unfollowed.clone(); 2]), []);
+    assert_eq!(losses(vec![unfollowed; 3]), [(0, 500)]);
     let mut followers = round("c", 0, 0, |_| true);
     followers.retain(|(_, gossip)| !gossip.iter().filter_map(Gossip::own_member).any(GossipMember::is_live_leader));
     assert_eq!(losses(vec![followers; 3]), []);
