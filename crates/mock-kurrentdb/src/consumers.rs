@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde_json::{Value, json};
+
 use super::figures::number;
 use super::json::LAST_COMMIT;
 
@@ -12,6 +14,8 @@ pub(crate) const SUBSCRIPTIONS: &str =
 const EVENTS: f64 = 12.5;
 /// The number of events that the subscription has not checkpointed yet.
 const IN_FLIGHT: f64 = 11.0;
+/// The most events that the subscription reads ahead.
+const BUFFER: i64 = 500;
 /// The size of the projection's state from which on the server reports it: half of the limit.
 const REPORTED_STATE: u64 = 8 << 20;
 
@@ -84,6 +88,33 @@ impl Consumers {
     /// Returns the number of events that the projection has processed since its start.
     pub(crate) fn processed(&self) -> f64 {
         (self.projected - self.first_projected).floor()
+    }
+
+    /// Returns the details of the group in `path`. `writer`: the size of the log.
+    #[expect(clippy::cast_possible_truncation, reason = "the counts are whole numbers")]
+    pub(crate) fn details(&self, path: &str, writer: i64) -> Option<Value> {
+        let (position, in_flight, checkpoint, last, parked) = match path {
+            "/subscriptions/orders/billing/info" => {
+                ("", IN_FLIGHT as i64, self.checkpointed as i64, self.last as i64, self.parked)
+            }
+            "/subscriptions/$all/audit%20%22eu%22/info" => {
+                let last = (writer - LAST_COMMIT).max(0);
+                ("C:", 0, last, last, 0)
+            }
+            _ => return None,
+        };
+        let waiting = (last - checkpoint - in_flight).max(0);
+        Some(json!({
+            "status": if waiting < BUFFER { "Live" } else { "Behind" },
+            "totalItemsProcessed": checkpoint,
+            "lastCheckpointedEventPosition": format!("{position}{checkpoint}"),
+            "lastKnownEventPosition": format!("{position}{last}"),
+            "readBufferCount": waiting.min(BUFFER),
+            "retryBufferCount": 0,
+            "outstandingMessagesCount": in_flight,
+            "parkedMessageCount": parked,
+            "config": { "startFrom": 0, "messageTimeoutMilliseconds": 30_000, "maxRetryCount": 10, "minCheckPointCount": 10 },
+        }))
     }
 
     /// Returns the values of a leader with a log of `writer` bytes, for the placeholders in the metrics table. An empty

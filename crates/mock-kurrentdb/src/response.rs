@@ -104,7 +104,11 @@ pub(crate) fn user(world: &World, request: &Request<Bytes>) -> User {
 
 fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) -> Response<Bytes> {
     let (node, path, method) = (&world.nodes[index], request.uri().path(), request.method());
-    let page = world.workload.as_ref().and_then(|workload| workload.page(path, &world.consumers));
+    let decoded = path.replace("%24", "$");
+    let page = match &world.workload {
+        Some(workload) => workload.page(&decoded, &world.consumers),
+        None => world.consumers.details(&decoded, node.writer),
+    };
     match path {
         "/gossip" | "/metrics" | "/info" | "/health/live" | "/projections/any" | "/subscriptions" | "/info/options" => {
         }

@@ -8,9 +8,15 @@ use super::Remainder;
 pub(super) const SLOTS: usize = 10;
 pub(super) const RETRIES: u32 = 10;
 const CHECKPOINT_AFTER: f64 = 2.0;
+/// The size of a group's buffers, in events, and the events of one read.
+const BUFFER: u32 = 500;
+const READ_BATCH: u32 = 20;
+/// The bytes of the log for each event of a group on `$all`.
+const EVENT_BYTES: u64 = 540;
 
 /// A persistent subscription with its stream and one consumer.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct Group {
     /// The new events of the stream per second.
     pub rate: f64,
@@ -22,6 +28,14 @@ pub struct Group {
     pub min_checkpoint: u32,
     /// The remaining seconds in which the consumer holds its oldest message, while it acknowledges others.
     pub long_job: f64,
+    /// Whether the consumer's handler throws. The client then subscribes again, which counts no retry.
+    pub throws: bool,
+    /// Whether a group on `$all` has a filter. The dropped events move its checkpoint past the waiting messages.
+    pub has_filter: bool,
+    /// Whether it starts at the end of its stream until it has a checkpoint.
+    pub starts_at_end: bool,
+    /// The messages that reloads have skipped. The server has no such count.
+    pub skipped: u32,
     /// The number of parked messages.
     pub parked: u64,
     pub(super) stream: &'static str,
@@ -93,10 +107,33 @@ impl Group {
 
     /// Continues at the checkpoint, as a new leader does.
     pub(super) fn restart(&mut self) {
-        self.sent = self.checkpointed;
+        let start = if self.starts_at_end && self.checkpointed == 0 { self.written } else { self.checkpointed };
+        let is_skipped = |message: &&Message| message.number.is_none_or(|number| number < start);
+        let open = self.in_flight.iter().chain(&self.retries).filter(is_skipped).count();
+        self.skipped += start.saturating_sub(self.sent) + u32::try_from(open).unwrap_or(u32::MAX);
+        self.sent = start;
         self.in_flight.clear();
         self.retries.clear();
         self.counters = Counters::default();
+    }
+
+    pub(super) fn is_live(&self) -> bool {
+        self.written - self.sent < BUFFER
+    }
+
+    /// Returns the messages in its read buffer. A group that is behind fills it up in batches.
+    pub(super) fn buffered(&self) -> u32 {
+        (self.written - self.sent).min(BUFFER + READ_BATCH - 1 - self.sent % READ_BATCH)
+    }
+
+    /// Returns the position of the last of `count` events: its number, or a commit position in `$all`.
+    pub(super) fn position(&self, count: u32) -> Option<u64> {
+        let number = u64::from(count.checked_sub(1)?);
+        Some(if self.is_of_all() { (number + 1) * EVENT_BYTES } else { number })
+    }
+
+    pub(super) fn is_of_all(&self) -> bool {
+        self.stream == "$all"
     }
 
     /// Appends the new events to the stream, and returns their number.
@@ -110,9 +147,12 @@ impl Group {
     pub(super) fn advance(&mut self, seconds: f64) -> u32 {
         self.long_job -= seconds;
         self.parked_age = if self.parked == 0 { 0.0 } else { self.parked_age + seconds };
+        if self.throws {
+            self.set_connected(self.is_connected);
+        }
         self.deliver();
         for _ in 0..self.work.add(self.speed * seconds) {
-            if !self.acknowledges || self.in_flight.remove(usize::from(self.long_job > 0.0)).is_none() {
+            if !self.acknowledges || self.throws || self.in_flight.remove(usize::from(self.long_job > 0.0)).is_none() {
                 break;
             }
             self.deliver();
@@ -156,8 +196,9 @@ impl Group {
     fn checkpoint(&mut self, seconds: f64) -> bool {
         self.checkpoint_age += seconds;
         let open = self.in_flight.iter().chain(&self.retries).filter_map(|message| message.number);
-        let done = open.min().unwrap_or(self.sent);
-        let is_due = self.checkpoint_age >= CHECKPOINT_AFTER && done - self.checkpointed >= self.min_checkpoint;
+        let is_held = !self.in_flight.is_empty() && (self.throws || !self.acknowledges);
+        let done = if self.has_filter && !is_held { self.written } else { open.min().unwrap_or(self.sent) };
+        let is_due = self.checkpoint_age >= CHECKPOINT_AFTER && done >= self.checkpointed + self.min_checkpoint;
         if is_due {
             self.checkpointed = done;
             self.checkpoint_age = 0.0;

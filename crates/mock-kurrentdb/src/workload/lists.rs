@@ -7,9 +7,6 @@ use super::projection::{CUSTOM, Projection};
 use super::{Group, Workload};
 use crate::consumers::Consumers;
 
-/// The size of a group's buffers, in events.
-const BUFFER: u32 = 500;
-
 impl Workload {
     /// Returns the body for `path`; `None` if the path is not one of the workload.
     pub(crate) fn page(&self, path: &str, faults: &Consumers) -> Option<Value> {
@@ -43,11 +40,12 @@ fn projection(projection: &Projection, faults: &Consumers) -> Value {
 }
 
 fn summary(group: &Group) -> Value {
-    let last = |count: u32| count.checked_sub(1).map(|number| number.to_string());
+    let text = |position| if group.is_of_all() { format!("C:{position}/P:{position}") } else { format!("{position}") };
+    let last = |count: u32| group.position(count).map(text);
     json!({
         "eventStreamId": group.stream,
         "groupName": group.name,
-        "status": if group.written - group.sent < BUFFER { "Live" } else { "Behind" },
+        "status": if group.is_live() { "Live" } else { "Behind" },
         "totalItemsProcessed": group.counters.deliveries,
         "lastCheckpointedEventPosition": last(group.checkpointed),
         "lastKnownEventPosition": last(group.written),
@@ -60,13 +58,13 @@ fn details(group: &Group) -> Value {
     let in_flight = group.in_flight.len();
     let connection = json!({ "availableSlots": SLOTS - in_flight, "inFlightMessages": in_flight });
     let mut details = summary(group);
-    details["readBufferCount"] = BUFFER.min(group.written - group.sent).into();
-    details["liveBufferCount"] = BUFFER.min(group.written).into();
+    details["readBufferCount"] = group.buffered().into();
     details["retryBufferCount"] = group.retries.len().into();
     details["outstandingMessagesCount"] = in_flight.into();
     details["parkedMessageCount"] = group.parked.into();
     details["connections"] = group.is_connected.then_some(connection).into_iter().collect();
     details["config"] = json!({
+        "startFrom": -i32::from(group.starts_at_end),
         "messageTimeoutMilliseconds": group.timeout * 1_000,
         "maxRetryCount": RETRIES,
         "minCheckPointCount": group.min_checkpoint,

@@ -32,8 +32,13 @@ impl Workload {
             add("persistent_sub_connections", "", group.is_connected.into());
             add("persistent_sub_in_flight_messages", "", group.in_flight.len() as f64);
             add("persistent_sub_items_processed", "", group.counters.deliveries.into());
-            add("persistent_sub_last_known_event_number", "", group.written.saturating_sub(1).into());
-            add("persistent_sub_checkpointed_event_number", "", group.checkpointed.saturating_sub(1).into());
+            let [end, checkpoint] = if group.is_of_all() {
+                ["persistent_sub_last_known_event_commit_position", "persistent_sub_checkpointed_event_commit_position"]
+            } else {
+                ["persistent_sub_last_known_event_number", "persistent_sub_checkpointed_event_number"]
+            };
+            add(end, "", group.position(group.written).unwrap_or_default() as f64);
+            add(checkpoint, "", group.position(group.checkpointed).unwrap_or_default() as f64);
             add("persistent_sub_parked_messages", "", group.parked as f64);
             add("persistent_sub_oldest_parked_message_seconds", "", group.parked_age.floor());
             add("persistent_sub_parked_message_replays", "", group.counters.replays.into());
