@@ -5,9 +5,13 @@
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Reading, Sample};
 
+pub use self::checkpoints::Checkpoints;
+pub use self::details::{Details, GroupDetails, Unlinked};
 pub use self::projection::ProjectionReading;
 pub use self::subscription::{Backlog, MIN_CHECKPOINT, SubscriptionReading};
 
+mod checkpoints;
+mod details;
 mod projection;
 mod subscription;
 #[cfg(test)]
@@ -44,7 +48,7 @@ pub enum ConsumerFigure {
 /// The metric that fills a field of the reading `R`.
 struct Field<R> {
     metric: &'static str,
-    /// The unit in the evidence; `None` for flags, and for details that may be outdated.
+    /// The unit in the evidence; `None` for flags.
     unit: Option<&'static str>,
     value: fn(&mut R) -> &mut Option<f64>,
     /// Returns the figure that the field completes.

@@ -1,7 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Kind, set_within_limit};
+use tidegate_event::internal::{Kind, as_replaced, set_within_limit};
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
 pub use crate::by_cluster::ByCluster;
@@ -9,7 +9,8 @@ pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
 pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
 pub use crate::consumer_reading::{
-    Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT, ProjectionReading, SubscriptionReading,
+    Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, GroupDetails, MIN_CHECKPOINT, ProjectionReading,
+    SubscriptionReading, Unlinked,
 };
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::essentials::Essentials;
@@ -51,6 +52,11 @@ pub fn former_stability(issue: &IssueEvent) -> Stability {
 pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Finding {
     set_within_limit(&mut key, true);
     Finding::new(key, Condition::Unknown { why: format!("{cause} The issue closes if that lasts.") }, at)
+}
+
+/// Returns the finding that closes an issue at once, so that the next finding opens a new one, which notifies.
+pub fn replaced(key: IssueKey, cause: &str, at: DateTime<Utc>) -> Finding {
+    Finding::new(as_replaced(key), Condition::cleared(cause), at)
 }
 
 /// Returns whether an issue is the outage of a cluster.

@@ -1,15 +1,16 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::with_incident;
+use tidegate_event::internal::{as_catching_up, with_incident};
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
 
+pub(crate) use self::alert::CHECK_PROJECTION;
 use self::progress::{Problem, Progress, Verdict};
 pub use self::reading::{Lag, LagIncident, LagNote, LagReading};
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
 use crate::figure::{capitalized, duration};
-use crate::internal::waiting_to_close;
+use crate::internal::{replaced, waiting_to_close};
 use crate::resources::{Resources, Tracked};
 use crate::{BlindSpot, Condition, DetectError, Detector, Finding, Inputs, IssueDetails, PendingIssue, list};
 
@@ -23,9 +24,10 @@ const MAX_CONSUMERS: usize = 50_000;
 
 /// The `consumer-lagging` detector: finds stale read models from each [`LagReading`].
 ///
-/// - **Opens** an error when an event has waited for `max_lag` without a new checkpoint, or when the checkpoint stays invalid.
+/// - **Opens** an error when an event has waited for `max_lag` without a new highest checkpoint, or when the checkpoint stays invalid.
 ///   It is also an error if the projection of its stream has not run for `max_lag` while applications write.
-///   Opens a warning if the consumer advances without catching up, has no checkpoint yet, or seems to ignore the events.
+///   Opens a warning if the consumer advances without catching up, has no checkpoint yet, or if its checkpoint is unreadable
+///   and no event has arrived since.
 /// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
 /// - **Missing data**: after a minute without a known lag, the state is unknown.
 #[derive(Debug)]
@@ -54,15 +56,27 @@ impl ConsumerLaggingBuilder {
         Ok(ConsumerLagging { settings: self, consumers })
     }
 
-    fn details(&self, resource: &Resource, problem: Problem, reading: &LagReading) -> IssueDetails {
-        let mut details = alert::details(resource, problem, reading);
+    fn details(
+        &self,
+        resource: &Resource,
+        problem: Problem,
+        reading: &LagReading,
+        progress: &Progress,
+    ) -> IssueDetails {
+        let mut details = alert::details(resource, problem, reading, progress.highest());
         details.severity = self.common.severity.unwrap_or(details.severity);
         details.remedy = self.common.remedy.clone().unwrap_or(details.remedy);
         details
     }
 
-    /// Returns a finding if the condition has changed.
-    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, mut reading: LagReading) -> Option<Finding> {
+    /// Adds the findings if the condition has changed.
+    fn judge(
+        &self,
+        consumer: &mut Tracked<Progress>,
+        sample: &Sample,
+        mut reading: LagReading,
+        findings: &mut Vec<Finding>,
+    ) {
         let key = || IssueKey::new(ConsumerLagging::KIND, sample.resource.clone());
         consumer.state.correct_age(&mut reading.lag);
         let at = sample.at.timestamp_millis();
@@ -70,21 +84,16 @@ impl ConsumerLaggingBuilder {
         let former = consumer.state.reported.map(|(problem, _)| problem);
         let is_open = consumer.is_open();
         consumer.state.pending = None;
-        let verdict = match consumer.state.assess(&reading, at) {
-            // The page must end with the outage. The next reading opens the warning again.
-            Verdict::Confirmed(Problem::Ignoring) if former == Some(Problem::Unreadable) => Verdict::Healthy,
-            verdict => verdict,
-        };
-        let problem = match verdict {
+        let problem = match consumer.state.assess(&reading, at) {
             Verdict::Healthy => {
                 consumer.close();
-                consumer.state.reported = None;
+                consumer.state.close();
                 let cleared = || Condition::cleared(alert::resolution(former, &reading));
-                return is_open.then(|| Finding::new(key(), cleared(), sample.at));
+                return findings.extend(is_open.then(|| Finding::new(key(), cleared(), sample.at)));
             }
             Verdict::Settling if is_open => {
                 consumer.state.is_settling = true;
-                return Some(waiting_to_close(key(), &alert::resolution(former, &reading), sample.at));
+                return findings.push(waiting_to_close(key(), &alert::resolution(former, &reading), sample.at));
             }
             Verdict::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
             Verdict::Pending(problem) if is_open && former == Some(problem) => problem,
@@ -94,26 +103,38 @@ impl ConsumerLaggingBuilder {
             }
             Verdict::Pending(problem) => {
                 consumer.state.pending = Some((problem, reading));
-                return None;
+                return;
             }
-            Verdict::Confirmed(_) | Verdict::Settling | Verdict::Undecided => return None,
+            Verdict::Confirmed(_) | Verdict::Settling | Verdict::Undecided => return,
         };
-        let age = to_ms(reading.lag.age().unwrap_or_default());
-        let has_returned = std::mem::take(&mut consumer.state.is_settling);
+        let state = &mut consumer.state;
+        // The alert about the store may be acknowledged, so a consumer that stays dead needs its own.
+        state.blames_store |= problem == Problem::Unreadable && (!is_open || former == Some(Problem::Paused));
+        let is_dead = matches!(problem, Problem::Stopped | Problem::Repeating);
+        if is_dead && state.blames_store && state.has_outlasted_store(&reading, at) {
+            findings.push(replaced(key(), alert::STORE_HAS_RETURNED, sample.at));
+            state.close();
+            state.incident = None;
+        }
         // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other consumers.
-        let is_stop = matches!(problem, Problem::Stopped | Problem::Unreadable | Problem::Unsaved | Problem::Unlinked);
-        let is_new = !is_open || former == Some(Problem::Ignoring);
-        reading.incident.take_if(|_| !is_stop || !(is_new || consumer.state.incident.is_some()));
+        let is_stop = !matches!(problem, Problem::FallingBehind | Problem::CatchingUp | Problem::Ahead);
+        reading.incident.take_if(|_| !is_stop || (is_open && state.incident.is_none()));
         let incident = reading.incident.as_ref().map(|incident| incident.id.clone());
-        let has_same_incident = std::mem::replace(&mut consumer.state.incident, incident) == consumer.state.incident;
-        if !was_unknown && !has_returned && has_same_incident && consumer.state.reported == Some((problem, age)) {
-            return None;
+        let has_same_incident = std::mem::replace(&mut state.incident, incident) == state.incident;
+        let has_returned = std::mem::take(&mut state.is_settling);
+        let report = Some((problem, to_ms(reading.lag.age().unwrap_or_default())));
+        if std::mem::replace(&mut state.reported, report) == report
+            && !was_unknown
+            && !has_returned
+            && has_same_incident
+        {
+            return;
         }
         consumer.open(consumer.state.start(problem).unwrap_or(at));
-        consumer.state.reported = Some((problem, age));
         let key = consumer.state.incident.iter().cloned().fold(key(), with_incident);
-        let condition = Condition::Met(self.details(&sample.resource, problem, &reading));
-        Some(Finding::new(key, condition, sample.at).since(consumer.began_at()))
+        let key = if problem == Problem::CatchingUp { as_catching_up(key) } else { key };
+        let condition = Condition::Met(self.details(&sample.resource, problem, &reading, &consumer.state));
+        findings.push(Finding::new(key, condition, sample.at).since(consumer.began_at()));
     }
 }
 
@@ -130,14 +151,13 @@ impl ConsumerLagging {
         let Some(reading) = LagReading::from_sample(sample) else {
             return self.consumers.observe_list(&list::CONSUMERS, sample, findings);
         };
-        let finding = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
+        self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
             if matches!(reading.lag, Lag::Scanning { .. } | Lag::Outage | Lag::Unreadable) {
                 consumer.state.assess(&reading, times.at);
                 return None;
             }
-            consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))?
+            consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading, findings))
         });
-        findings.extend(finding);
     }
 }
 
@@ -166,9 +186,9 @@ impl Detector for ConsumerLagging {
         let pending = |(resource, progress): (&Resource, &Progress)| {
             let (problem, reading) = progress.pending.as_ref()?;
             // It is too early to state why the consumer is behind.
-            let is_early = matches!(problem, Problem::Stopped | Problem::FallingBehind);
+            let is_early = matches!(problem, Problem::Stopped | Problem::Repeating | Problem::FallingBehind);
             let assumed = if is_early { Problem::FallingBehind } else { *problem };
-            let details = self.settings.details(resource, assumed, reading);
+            let details = self.settings.details(resource, assumed, reading, progress);
             let behind = || format!("{} is {}", capitalized(&resource.to_string()), reading.lag);
             let summary = if is_early { behind() } else { details.summary };
             Some(PendingIssue::new(resource.clone(), details.severity, summary))

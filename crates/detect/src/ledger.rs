@@ -295,7 +295,8 @@ impl Ledger {
             Condition::Cleared { cause, evidence } => {
                 let entry = self.open.get_mut(&key)?;
                 let evidence = content::finite(evidence);
-                if entry.is_unstable {
+                let is_replaced = internal::is_replaced(&key);
+                if entry.is_unstable && !is_replaced {
                     if entry.gone.is_some() {
                         return None;
                     }
@@ -305,7 +306,7 @@ impl Ledger {
                 }
                 let mut event = IssueEvent { evidence, ..entry.closing(cause, at) };
                 set_times(&mut event.key, times);
-                self.closed_at.insert(key, at);
+                self.closed_at.extend((!is_replaced).then_some((key, at)));
                 Some(self.record(event, at))
             }
         }

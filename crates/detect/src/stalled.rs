@@ -2,11 +2,12 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::with_incident;
 use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
-use crate::consumer_reading::ConsumerReading;
+use crate::consumer_reading::{ConsumerReading, Details, Unlinked};
 use crate::figure::{capitalized, duration};
 use crate::internal::waiting_to_close;
 use crate::list::{self, List};
@@ -22,10 +23,10 @@ use services::Services;
 pub use services::omit_stalled_streams;
 pub use subsystem::PART as SUBSYSTEM_PART;
 
-mod acknowledgements;
 mod backlog;
 mod consumer;
 mod problem;
+mod progress;
 mod projection;
 mod round;
 mod services;
@@ -46,8 +47,8 @@ const MAX_CONSUMERS: usize = 100_000;
 ///   the whole log, has buffered events or pending writes, is behind the other projections, misses writes of
 ///   clients, or is starting or stopping. If the leader runs no projections at
 ///   all, one issue opens after 3 minutes.
-/// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which events wait and none is delivered, in
-///   which its consumer acknowledges nothing, or in which the low points of its backlog rise.
+/// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which messages are unfinished and none
+///   finishes, in which the low points of its backlog rise, or in which the system projection of its stream misses writes.
 ///   It opens at once if the leader logs a fault. Subscriptions with the same group name that stop together list each other,
 ///   and the router sends one alert for them.
 /// - **Closes** with progress, when a projection has no more work or is stopped, or when the consumer is deleted. After a
@@ -175,7 +176,7 @@ impl Stalled {
     }
 
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        if !ConsumerReading::has_metric(&sample.name) {
+        if !ConsumerReading::has_metric(&sample.name) && !sample.has_payload() {
             return self.consumers.observe_list(self.settings.subject.list, sample, findings);
         }
         let Some(resource) = self.scope.resource(sample, &mut self.parts) else { return };
@@ -195,9 +196,13 @@ impl Stalled {
             consumer.state.add(sample);
             verdict
         });
+        let mut incident = None;
         let condition = match verdict {
             None | Some(Verdict::Same) => return,
-            Some(Verdict::Met(stall)) => Condition::Met(self.details(&resource, stall, sample)),
+            Some(Verdict::Met(mut stall)) => {
+                incident = stall.incident.take();
+                Condition::Met(self.details(&resource, stall, sample))
+            }
             Some(Verdict::Settling(cause)) => {
                 return findings.push(waiting_to_close(
                     IssueKey::new(self.kind(), resource.into_owned()),
@@ -213,6 +218,7 @@ impl Stalled {
             }
         };
         let mut finding = self.consumers.finding(&resource, condition, sample.at);
+        finding.key = incident.into_iter().fold(finding.key, with_incident);
         self.services.complete(&mut finding);
         findings.push(finding);
     }
@@ -248,7 +254,8 @@ impl Detector for Stalled {
     fn inputs(&self) -> Inputs {
         let StalledBuilder { subject, common, .. } = &self.settings;
         let own = ConsumerReading::metrics().filter(|name| name.starts_with(subject.metrics));
-        let others = self.subsystem.as_ref().map_or(Inputs::none().with_logs(), Threshold::inputs);
+        let of_groups = || Inputs::none().with_logs().with_marker(Details::METRIC).with_marker(Unlinked::METRIC);
+        let others = self.subsystem.as_ref().map_or_else(of_groups, Threshold::inputs);
         others.with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(common.remedy.metric())
     }
 
@@ -322,7 +329,8 @@ impl Detector for Stalled {
         // Otherwise the first stream of a stopped service would open its issue alone.
         for (resource, consumer) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
             // The restored times leave out the pause.
-            self.services.restore(resource, consumer.subscription.waiting_since.map(|since| since - to_ms(pause)));
+            let since = consumer.subscription.progress.waiting_since;
+            self.services.restore(resource, since.map(|since| since - to_ms(pause)));
         }
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.restore_progress(of_subsystem, pause);

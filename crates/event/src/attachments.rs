@@ -45,6 +45,9 @@ pub struct Saved {
     /// Whether the value is back within its limit, but not for long enough to close the issue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub within_limit: bool,
+    /// Whether its consumer is catching up, so that the issue needs no action.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub catching_up: bool,
     /// When the problem began, and when it was last seen.
     #[serde(flatten)]
     pub times: ProblemTimes,
@@ -100,6 +103,8 @@ pub(crate) struct Transient {
     pub(crate) steady: Option<Box<SteadyTimes>>,
     /// The hash of the router's name, for the ID in a pager.
     pub(crate) agent: Option<u32>,
+    /// Whether a finding closes the issue only so that a new one can open.
+    pub(crate) is_replaced: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]

@@ -83,6 +83,28 @@ pub fn with_incident(mut key: IssueKey, incident: Name) -> IssueKey {
     key
 }
 
+/// Returns the key of an issue whose consumer is [catching up](Saved::catching_up).
+pub fn as_catching_up(mut key: IssueKey) -> IssueKey {
+    key.saved_mut().catching_up = true;
+    key
+}
+
+/// Returns whether an open issue is ending by itself. It then neither escalates nor causes reminders.
+pub fn is_subsiding(issue: &IssueEvent) -> bool {
+    issue.waits_to_close() || issue.key.saved().catching_up
+}
+
+/// Returns the key for a finding that closes an issue only so that a new one can open.
+pub fn as_replaced(mut key: IssueKey) -> IssueKey {
+    key.transient_mut().is_replaced = true;
+    key
+}
+
+/// Returns whether a key is from [`as_replaced`].
+pub fn is_replaced(key: &IssueKey) -> bool {
+    key.transient().is_replaced
+}
+
 /// The start of the summary of an issue that [has recovered](IssueEvent::is_recovered).
 pub const RECOVERED: &str = "Recovered: ";
 

@@ -288,6 +288,8 @@ struct Wire {
     #[serde(default)]
     within_limit: bool,
     #[serde(default)]
+    catching_up: bool,
+    #[serde(default)]
     began_at: Option<DateTime<Utc>>,
     #[serde(default)]
     last_seen_at: Option<DateTime<Utc>>,
@@ -337,6 +339,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             notes: wire.notes,
             reason: wire.reason,
             within_limit: wire.within_limit,
+            catching_up: wire.catching_up,
             times: ProblemTimes { began_at: wire.began_at, last_seen_at: wire.last_seen_at },
             problem: wire.problem.map(Arc::new),
             moved: wire.moved,

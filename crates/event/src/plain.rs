@@ -79,6 +79,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         notes: None,
         reason: None,
         within_limit: saved.within_limit,
+        catching_up: saved.catching_up,
         times: saved.times,
         problem: None,
         moved: saved.moved,

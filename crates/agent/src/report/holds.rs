@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate::base::{Clock, SystemClock};
+use tidegate::event::internal::is_subsiding;
 use tidegate::event::{IssueEvent, Origin};
 use tidegate::router::{Hold, Holds, Inhibitions, Integration, Mute, MuteWindow};
 
@@ -22,7 +23,7 @@ pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent, start: D
     let due = integration.select(issue).ok()?.escalates_from(start)?;
     match issue.acknowledgement() {
         Some(_) => Some(Hold::Acknowledged),
-        None if issue.waits_to_close() => Some(Hold::Recovering),
+        None if is_subsiding(issue) => Some(Hold::Recovering),
         None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::steady_times;
+use tidegate_event::internal::{is_subsiding, steady_times};
 use tidegate_event::{IssueEvent, Severity};
 
 use crate::lane::{Fingerprint, Outbox, Purpose, Received};
@@ -161,9 +161,9 @@ pub(super) fn reminder_due(
     Some(after(received.notified_at, timing.repeat_interval?, now))
 }
 
-/// Returns whether an open issue is neither acknowledged nor recovered.
+/// Returns whether an open issue is neither acknowledged nor ending by itself.
 pub(super) fn needs_attention(issue: &IssueEvent) -> bool {
-    issue.acknowledgement().is_none() && !issue.waits_to_close()
+    issue.acknowledgement().is_none() && !is_subsiding(issue)
 }
 
 /// Returns the time of a message, or its deadline if that is earlier.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::is_subsiding;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
 
 use super::incidents::Incidents;
@@ -79,7 +80,7 @@ impl Holds {
     pub fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
         match issue.acknowledgement() {
             Some(_) => Some(Hold::Acknowledged),
-            None if issue.waits_to_close() => Some(Hold::Recovering),
+            None if is_subsiding(issue) => Some(Hold::Recovering),
             None => self.incidents.acknowledged_cover(issue).map(Hold::Duplicate),
         }
     }

@@ -4,7 +4,6 @@ use tidegate_event::figure::{bytes, number};
 
 use super::ConsumerFigure;
 use crate::kinds::charts::PARKED;
-use crate::kinds::metrics::{DETAILS_MISSING, MAX_RETRIES, MESSAGE_TIMEOUT, RETRY_MESSAGES, WAITING_MESSAGES};
 
 /// By default, the server writes a checkpoint after this number of acknowledged messages. Fewer look like a backlog for ever.
 pub const MIN_CHECKPOINT: f64 = 10.0;
@@ -16,8 +15,8 @@ pub(super) const PARK_REQUESTS: &str = "kurrentdb.persistent_sub_park_message_re
 
 type Field = super::Field<SubscriptionReading>;
 
-/// The saved progress depends on the order of these fields.
-pub(super) static FIELDS: [Field; 15] = [
+/// The saved progress depends on the order of these fields. Earlier versions saved five more, which are ignored.
+pub(super) static FIELDS: [Field; 10] = [
     Field::new("kurrentdb.persistent_sub_items_processed", Some("{message}"), |it| &mut it.delivered),
     Field::new("kurrentdb.persistent_sub_checkpointed_event_number", Some("1"), |it| &mut it.stream_checkpoint)
         .with_figure(backlog),
@@ -33,11 +32,6 @@ pub(super) static FIELDS: [Field; 15] = [
     Field::new("kurrentdb.persistent_sub_unread", None, |it| &mut it.unread),
     Field::new(PARKED, Some("{message}"), |it| &mut it.parked).with_figure(|it| it.parked.map(ConsumerFigure::Parked)),
     Field::new(PARK_REQUESTS, Some("{message}"), |it| &mut it.exhausted),
-    Field::new(WAITING_MESSAGES, None, |it| &mut it.waiting),
-    Field::new(RETRY_MESSAGES, None, |it| &mut it.retries),
-    Field::new(MESSAGE_TIMEOUT, None, |it| &mut it.timeout),
-    Field::new(MAX_RETRIES, None, |it| &mut it.max_retries),
-    Field::new(DETAILS_MISSING, None, |it| &mut it.details_missing),
 ];
 
 /// The values of a persistent subscription.
@@ -54,21 +48,12 @@ pub struct SubscriptionReading {
     /// The checkpoint in a stream.
     pub stream_checkpoint: Option<f64>,
     /// The checkpoint in `$all`. The server also advances it over events that the filter excludes, even without a consumer.
-    pub(crate) all_checkpoint: Option<f64>,
+    all_checkpoint: Option<f64>,
     stream_end: Option<f64>,
     all_end: Option<f64>,
     /// The messages that were parked after their last retry.
-    pub(crate) exhausted: Option<f64>,
-    /// See [`WAITING_MESSAGES`].
-    pub(crate) waiting: Option<f64>,
-    /// See [`RETRY_MESSAGES`].
-    pub(crate) retries: Option<f64>,
-    /// See [`MESSAGE_TIMEOUT`].
-    pub(crate) timeout: Option<f64>,
-    /// See [`MAX_RETRIES`].
-    pub(crate) max_retries: Option<f64>,
+    pub(super) exhausted: Option<f64>,
     unread: Option<f64>,
-    details_missing: Option<f64>,
 }
 
 /// The distance from the checkpoint of a subscription to its last known event.
@@ -82,6 +67,11 @@ pub struct Backlog {
 
 fn backlog(reading: &SubscriptionReading) -> Option<ConsumerFigure> {
     reading.checkpoint().and(reading.end()).map(|_| ConsumerFigure::Backlog(reading.backlog()))
+}
+
+/// Returns the difference of two values; 0 if one is missing.
+fn rise(now: Option<f64>, before: Option<f64>) -> f64 {
+    now.zip(before).map_or(0.0, |(now, before)| now - before)
 }
 
 impl SubscriptionReading {
@@ -108,20 +98,30 @@ impl SubscriptionReading {
         self.backlog().is_some_and(|backlog| backlog.size >= size)
     }
 
-    /// Returns whether the checkpoint suggests that events wait. They may also have expired, which only the details show.
-    pub fn has_waiting_events(&self) -> bool {
-        match self.stream_checkpoint {
+    /// Returns whether it has no consumer, and the checkpoint suggests that events wait. They may also have expired.
+    pub(crate) fn has_abandoned_backlog(&self) -> bool {
+        let is_behind = match self.stream_checkpoint {
             // Without a checkpoint, a group that began at the end of its stream looks far behind.
             Some(0.0) => self.delivered == Some(0.0) && self.is_behind_by(MIN_CHECKPOINT),
-            Some(_) if self.is_abandoned() => self.is_behind_by(MIN_CHECKPOINT),
-            Some(_) => self.delivered.is_some_and(|delivered| self.is_behind_by(delivered + MIN_CHECKPOINT)),
-            None => self.is_abandoned() && self.is_behind_by(MIN_CHECKPOINT_BYTES),
-        }
+            Some(_) => self.is_behind_by(MIN_CHECKPOINT),
+            None => self.is_behind_by(MIN_CHECKPOINT_BYTES),
+        };
+        is_behind && self.is_abandoned()
     }
 
-    /// Returns whether it certainly has unfinished work, which may be older than the agent.
-    pub fn has_work(&self) -> bool {
-        self.in_flight > Some(0.0) || self.is_unread() || self.is_deleted()
+    /// Returns whether the counters have started again, as on a new leader.
+    pub fn has_restarted(&self, before: &Self) -> bool {
+        rise(self.delivered, before.delivered) < 0.0
+    }
+
+    /// Returns the deliveries since `before`, without those that only filled the free slots of a consumer.
+    pub(crate) fn further_deliveries(&self, before: &Self) -> f64 {
+        (rise(self.delivered, before.delivered) - rise(self.in_flight, before.in_flight).max(0.0)).max(0.0)
+    }
+
+    /// Returns the messages that were parked since `before`. The counter of newer servers does not lag, but has only one reason.
+    pub(crate) fn parked_since(&self, before: &Self) -> f64 {
+        rise(self.parked, before.parked).max(rise(self.exhausted, before.exhausted)).max(0.0)
     }
 
     /// Returns whether it has no consumer.
@@ -139,18 +139,13 @@ impl SubscriptionReading {
     }
 
     /// Returns whether a subscription to `$all` has seen events, but has written no checkpoint yet.
-    pub(crate) fn lacks_checkpoint(&self) -> bool {
+    fn lacks_checkpoint(&self) -> bool {
         self.all_checkpoint.is_some_and(|checkpoint| checkpoint <= 0.0) && self.end() > Some(0.0)
     }
 
     /// Returns whether it still waits for the first read of its stream.
     pub(crate) fn is_unread(&self) -> bool {
         self.unread.is_some()
-    }
-
-    /// See [`DETAILS_MISSING`].
-    pub(crate) fn lacks_details(&self) -> bool {
-        self.details_missing.is_some()
     }
 
     /// Drops the end that a new leader reports before it has read an event.

@@ -57,9 +57,9 @@ fn saved_form_of_earlier_versions_keeps_its_meaning() {
     let reading: ConsumerReading = serde_json::from_str(saved).expect("valid");
     let it = reading.subscription();
     assert_eq!([it.delivered, it.checkpoint(), it.end(), it.connections], [7.0, 500.0, 511.0, 1.0].map(Some));
-    assert_eq!([it.in_flight, it.parked, it.exhausted, it.waiting], [2.0, 3.0, 4.0, 5.0].map(Some));
-    assert_eq!([it.retries, it.timeout, it.max_retries], [6.0, 30.0, 10.0].map(Some));
-    assert_eq!(serde_json::to_string(&reading).expect("JSON"), saved);
+    assert_eq!([it.in_flight, it.parked, it.exhausted], [2.0, 3.0, 4.0].map(Some));
+    // The last values are details, which are no longer metrics.
+    assert_eq!(serde_json::to_string(&reading).expect("JSON"), saved.replace(",5.0,6.0,30.0,10.0", ""));
 
     let reading: ConsumerReading = serde_json::from_str("[9,0.5,1,null,null,77,2,3]").expect("valid");
     let it = reading.projection();

@@ -36,16 +36,6 @@ pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";
 pub const TRANSITION: &str = "kurrentdb.projection_transition";
 /// 1 for a projection that reads the whole log, if it is behind most others, or has not followed a new write of a client.
 pub const MISSED_WRITE: &str = "kurrentdb.projection_missed_write";
-/// 1 while only the details of a subscription can show whether it is stalled, and the source has not read them.
-pub const DETAILS_MISSING: &str = "kurrentdb.persistent_sub_details_missing";
-/// The messages that wait for a consumer, from the details of a subscription. It is a lower bound.
-pub const WAITING_MESSAGES: &str = "kurrentdb.persistent_sub_waiting_messages";
-/// The replayed or repeated messages among them.
-pub const RETRY_MESSAGES: &str = "kurrentdb.persistent_sub_retry_messages";
-/// The time after which a subscription repeats a message; 0 for never.
-pub const MESSAGE_TIMEOUT: &str = "kurrentdb.persistent_sub_message_timeout_seconds";
-/// How often a subscription repeats a message before it parks it.
-pub const MAX_RETRIES: &str = "kurrentdb.persistent_sub_max_retries";
 /// 1 if too few calls have failed for their share to count.
 pub const FEW_FAILED_CALLS: &str = "kurrentdb.failed_calls_few";
 /// The longest recent pause of the garbage collector, as the server reports it.

@@ -1,6 +1,6 @@
 //! The texts of `consumer-lagging`.
 
-use tidegate_event::{Reading, Resource, Severity};
+use tidegate_event::{Reading, Resource};
 
 use super::progress::Problem;
 use super::{Lag, LagNote, LagReading};
@@ -9,52 +9,58 @@ use crate::clock::to_ms;
 use crate::figure::{capitalized, duration, elapsed};
 use crate::kinds::metrics::CONSUMER_LAG;
 
-pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReading) -> IssueDetails {
+/// The remedy for a system projection that does not write its streams.
+pub(crate) const CHECK_PROJECTION: &str = "Check the projection in KurrentDB's admin UI. Enable it if it is stopped, or disable \
+    and enable it if it hangs. Do not reset it, because its consumers would then receive all events again.";
+pub(super) const STORE_HAS_RETURNED: &str =
+    "Replaced by a new issue: the checkpoint is readable again, but the consumer makes no progress.";
+
+/// `highest`: the highest position since the start of a rebuild.
+pub(super) fn details(
+    resource: &Resource,
+    problem: Problem,
+    reading: &LagReading,
+    highest: Option<u64>,
+) -> IssueDetails {
     let subject = capitalized(&resource.to_string());
     let age = elapsed(to_ms(reading.lag.age().unwrap_or_default()));
-    let (severity, state, remedy) = match problem {
+    let (state, remedy) = match problem {
         Problem::Stopped => (
-            Severity::Error,
             format!("has stopped and is {age} behind"),
-            "Check that the consumer's service is running, and search its log for an error about that event. Then restart it.",
+            "Check that the consumer's service is running, and search its log for an error about that event. Then restart it. \
+             If it does not handle that type of event, list the types that it handles in `type_prefixes` of its [[source.consumer]].",
+        ),
+        Problem::Repeating => (
+            format!("has started again and is {age} behind"),
+            "Check whether the consumer's service keeps restarting, and search its log for an error. If someone has restarted a \
+             rebuild, wait until it passes that position.",
         ),
         Problem::Unreadable => (
-            Severity::Error,
             format!("has an unreadable checkpoint and may be {age} behind"),
             "Check that the consumer's service and its checkpoint store are running, and that tidegate can reach the store. \
              If the service keeps restarting, search its log for an error about that event. A checkpoint metric must be set when \
              the service starts.",
         ),
         Problem::Unsaved => (
-            Severity::Warning,
             "has no known checkpoint, although events arrive".to_owned(),
             "Check that the consumer's service is running. If it is, correct `checkpoint` in its [[source.consumer]], and run \
              `tidegate check --probe`.",
         ),
-        Problem::Ignoring => (
-            Severity::Warning,
-            format!("is {age} behind, unless it ignores these events"),
-            "Set `type_prefixes` in its [[source.consumer]] to the event types that it handles. If it handles this type, \
-             check that its service is running.",
+        Problem::Paused => (
+            "has an unreadable checkpoint, but no new events".to_owned(),
+            "If the consumer's service should be running, check it and its checkpoint store, and that tidegate can reach the store.",
         ),
-        Problem::Unlinked => (
-            Severity::Error,
-            format!("gets no new events, because {} is not advancing", projection(reading)),
-            "Check the projection in KurrentDB's admin UI. Enable it if it is stopped, or disable and enable it if it hangs. \
-             Do not reset it, because its consumers would then receive all events again.",
-        ),
+        Problem::Unlinked => {
+            (format!("gets no new events, because {} is not advancing", projection(reading)), CHECK_PROJECTION)
+        }
         Problem::FallingBehind => (
-            Severity::Warning,
             format!("is {age} behind and not catching up"),
             "Find out what slows the consumer down, such as the database that it writes to, or give it more resources.",
         ),
-        Problem::CatchingUp => (
-            Severity::Warning,
-            format!("is {age} behind and catching up"),
-            "No action is needed while the consumer keeps catching up.",
-        ),
+        Problem::CatchingUp => {
+            (format!("is {age} behind and catching up"), "No action is needed while the consumer keeps catching up.")
+        }
         Problem::Ahead => (
-            Severity::Error,
             if matches!(reading.lag, Lag::Lost { .. }) { "has lost its position" } else { "will skip events" }
                 .to_owned(),
             "If the database was restored, stop the consumer, reset its checkpoint and rebuild its data. Otherwise check \
@@ -64,19 +70,18 @@ pub(super) fn details(resource: &Resource, problem: Problem, reading: &LagReadin
     let lag = |age: std::time::Duration| {
         Reading::new(CONSUMER_LAG, age.as_secs_f64().round(), "s").with_limit(reading.max_lag.as_secs_f64())
     };
-    IssueDetails::new(severity, format!("{subject} {state}"))
-        .with_cause(
-            reading.incident.iter().fold(cause(problem, reading), |cause, shared| format!("{cause} {}", shared.text)),
-        )
+    let cause = cause(problem, reading, highest);
+    IssueDetails::new(problem.severity(), format!("{subject} {state}"))
+        .with_cause(reading.incident.iter().fold(cause, |cause, shared| format!("{cause} {}", shared.text)))
         .with_remedy(remedy)
-        .with_evidence(reading.age().map(lag))
+        .with_evidence(if problem == Problem::Unreadable { reading.lag.age() } else { reading.age() }.map(lag))
 }
 
 fn projection(reading: &LagReading) -> &str {
     if let Some(LagNote::Unlinked { projection, .. }) = &reading.note { projection } else { "its projection" }
 }
 
-fn cause(problem: Problem, reading: &LagReading) -> String {
+fn cause(problem: Problem, reading: &LagReading, highest: Option<u64>) -> String {
     let (stream, threshold) = (&reading.stream, duration(reading.max_lag));
     match &reading.lag {
         _ if problem == Problem::Unlinked => format!(
@@ -97,11 +102,18 @@ fn cause(problem: Problem, reading: &LagReading) -> String {
         }
         Lag::Behind { checkpoint, event, age, done_in } => {
             let age = elapsed(to_ms(*age));
+            let event =
+                reading.event_type.as_ref().map_or_else(|| event.to_string(), |name| format!("{event} ({name})"));
             let progress = match (&reading.note, problem, checkpoint, done_in) {
-                (Some(LagNote::Unreadable(reason)), ..) => {
+                (Some(LagNote::Unreadable { reason, .. }), ..) => {
+                    let since = if problem == Problem::Paused {
+                        " No event has arrived since the first failed read."
+                    } else {
+                        ""
+                    };
                     return format!(
                         "The checkpoint is unreadable, so the real lag is unknown: {reason}. Event {event} follows the last \
-                         known position, and is {age} old (threshold {threshold})."
+                         known position, and is {age} old (threshold {threshold}).{since}"
                     );
                 }
                 (Some(LagNote::Unsaved(reason)), ..) => {
@@ -109,8 +121,9 @@ fn cause(problem: Problem, reading: &LagReading) -> String {
                         "tidegate has never read a checkpoint: {reason}. Event {event} is {age} old (threshold {threshold})."
                     );
                 }
-                (Some(LagNote::Ignored(name)), ..) => format!(
-                    "The checkpoint has passed the waiting event types before, such as {name}, and tidegate has never seen it stop at one"
+                (_, Problem::Repeating, ..) => format!(
+                    "The checkpoint in {stream} has fallen more than once, and has not passed {}",
+                    highest.unwrap_or_default()
                 ),
                 (_, Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
                 (_, Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
@@ -130,7 +143,7 @@ pub(super) fn resolution(problem: Option<Problem>, reading: &LagReading) -> Stri
     if problem == Some(Problem::Ahead) {
         let stream = &reading.stream;
         format!("The checkpoint is within {stream} again. Unless someone reset it, the consumer has skipped events.")
-    } else if reading.note.is_some() && problem == Some(Problem::Unreadable) {
+    } else if reading.note.is_some() && matches!(problem, Some(Problem::Unreadable | Problem::Paused)) {
         format!("The checkpoint is readable again ({reading}).")
     } else if reading.note.is_some() {
         format!("No event is overdue ({reading}).")

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::saved;
-use tidegate_event::{IssueEvent, Name};
+use tidegate_event::{IssueEvent, Name, Severity};
 
 use super::{Lag, LagNote, LagReading};
 use crate::clock::to_ms;
@@ -23,19 +23,31 @@ const JITTER: i64 = 1_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Problem {
+    #[serde(alias = "Ignoring")]
     Stopped,
+    /// The checkpoint falls again and again, and does not pass its highest position.
+    Repeating,
     FallingBehind,
     /// It only continues an open issue.
     CatchingUp,
     Ahead,
     /// Events wait after the last known checkpoint.
     Unreadable,
+    /// The same, but none has arrived after the first failed read. The consumer may have handled them before it stopped.
+    Paused,
     /// Events wait, and there has never been a checkpoint.
     Unsaved,
-    /// The waiting events have types that it seems to ignore.
-    Ignoring,
     /// Its stream lacks new events, because a system projection does not run.
     Unlinked,
+}
+
+impl Problem {
+    pub(super) fn severity(self) -> Severity {
+        match self {
+            Self::Stopped | Self::Repeating | Self::Ahead | Self::Unreadable | Self::Unlinked => Severity::Error,
+            Self::FallingBehind | Self::CatchingUp | Self::Paused | Self::Unsaved => Severity::Warning,
+        }
+    }
 }
 
 /// The conclusion from a reading.
@@ -65,6 +77,12 @@ pub(super) struct Progress {
     /// Whether the open issue only waits to close.
     #[serde(default)]
     pub(super) is_settling: bool,
+    /// Whether the issue has so far been an error about an unreadable checkpoint.
+    #[serde(default)]
+    pub(super) blames_store: bool,
+    /// The severity of an issue from before a restart.
+    #[serde(skip)]
+    resumed_severity: Option<Severity>,
     #[serde(skip)]
     pub(super) pending: Option<(Problem, LagReading)>,
 }
@@ -72,9 +90,14 @@ pub(super) struct Progress {
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Timers {
     checkpoint: Option<u64>,
+    #[serde(default)]
+    rebuild: Rebuild,
+    /// The first reading since the checkpoint was last unreadable.
+    #[serde(default)]
+    readable_since: Option<i64>,
     /// The last reading, if no event waited then.
     idle_at: Option<i64>,
-    /// Since when an event has waited at this checkpoint.
+    /// Since when an event has waited without progress.
     waiting_since: Option<i64>,
     /// The first new checkpoint at which the lag was too high and not falling.
     losing_since: Option<i64>,
@@ -82,6 +105,15 @@ struct Timers {
     ahead_since: Option<i64>,
     /// Whether the checkpoint was seen to change.
     has_moved: bool,
+}
+
+/// The falls of the checkpoint since the consumer was last up to date. Only a new highest position is progress.
+#[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
+struct Rebuild {
+    has_begun: bool,
+    /// The highest position since the first fall, and the time of the last further one.
+    highest: Option<u64>,
+    fell_at: Option<i64>,
 }
 
 impl Progress {
@@ -101,20 +133,52 @@ impl Progress {
         }
         let lacks_events = matches!(reading.note, Some(LagNote::Unlinked { has_writes: true, .. }));
         self.unlinked_since = lacks_events.then(|| self.unlinked_since.unwrap_or(at));
+        let is_unreadable = matches!(reading.note, Some(LagNote::Unreadable { .. } | LagNote::Unsaved(_)));
+        self.timers.readable_since = (!is_unreadable).then(|| self.timers.readable_since.unwrap_or(at));
+        let max_lag = to_ms(reading.max_lag);
         let stop = match reading.note {
-            Some(LagNote::Unreadable(_)) => Problem::Unreadable,
+            _ if is_unreadable && self.is_error() => Problem::Unreadable,
+            Some(LagNote::Unreadable { has_new_events: true, .. }) => Problem::Unreadable,
+            Some(LagNote::Unreadable { .. }) => Problem::Paused,
             Some(LagNote::Unsaved(_)) => Problem::Unsaved,
-            Some(LagNote::Ignored(_)) => Problem::Ignoring,
+            _ if self.timers.rebuild.fell_at > self.timers.waiting_since => Problem::Repeating,
             _ => Problem::Stopped,
         };
+        // A reading can catch a crash loop slightly further on than all readings before it.
+        let is_looping = self.reported.is_some_and(|(problem, _)| problem == Problem::Repeating)
+            && self.timers.rebuild.fell_at.is_some_and(|fell_at| at - fell_at < max_lag);
         match (own, self.unlinked_since) {
-            (_, Some(since)) => verdict(Problem::Unlinked, at - since, to_ms(reading.max_lag)),
+            (_, Some(since)) => verdict(Problem::Unlinked, at - since, max_lag),
             (Verdict::Confirmed(Problem::Stopped), _) => Verdict::Confirmed(stop),
             (Verdict::Pending(Problem::Stopped), _) => Verdict::Pending(stop),
+            (Verdict::Confirmed(_) | Verdict::Pending(_), _) if is_looping && !is_unreadable => {
+                Verdict::Confirmed(Problem::Repeating)
+            }
             // A recovery needs a current checkpoint.
-            (Verdict::Healthy | Verdict::Settling, _) if stop == Problem::Unreadable => Verdict::Undecided,
+            (Verdict::Healthy | Verdict::Settling, _) if matches!(stop, Problem::Unreadable | Problem::Paused) => {
+                Verdict::Undecided
+            }
             _ => own,
         }
+    }
+
+    fn is_error(&self) -> bool {
+        self.reported.map(|(problem, _)| problem.severity()).or(self.resumed_severity) >= Some(Severity::Error)
+    }
+
+    /// Forgets the issue.
+    pub(super) fn close(&mut self) {
+        (self.reported, self.resumed_severity, self.blames_store) = (None, None, false);
+    }
+
+    /// Returns whether the consumer has had time to continue since its store has returned.
+    pub(super) fn has_outlasted_store(&self, reading: &LagReading, at: i64) -> bool {
+        self.timers.readable_since.is_some_and(|since| at - since + JITTER >= to_ms(reading.max_lag).min(CONFIRM))
+    }
+
+    /// Returns the highest position since the start of a rebuild.
+    pub(super) fn highest(&self) -> Option<u64> {
+        self.timers.rebuild.highest
     }
 
     /// Returns when a confirmed problem began.
@@ -123,7 +187,9 @@ impl Progress {
             Problem::FallingBehind | Problem::CatchingUp => self.timers.losing_since,
             Problem::Ahead => self.timers.ahead_since,
             Problem::Unlinked => self.unlinked_since,
-            Problem::Stopped | Problem::Unreadable | Problem::Unsaved | Problem::Ignoring => self.timers.waiting_since,
+            Problem::Stopped | Problem::Repeating | Problem::Unreadable | Problem::Paused | Problem::Unsaved => {
+                self.timers.waiting_since
+            }
         }
     }
 
@@ -145,7 +211,8 @@ impl Progress {
             }
             Lag::Outage => {
                 let waiting_since = self.timers.waiting_since.map(|since| since.max(at + RECONNECT - max_lag));
-                self.timers = Timers { checkpoint: self.timers.checkpoint, waiting_since, ..Timers::default() };
+                let Timers { checkpoint, rebuild, .. } = self.timers;
+                self.timers = Timers { checkpoint, rebuild, waiting_since, ..Timers::default() };
                 self.pending = None;
                 Verdict::Undecided
             }
@@ -157,10 +224,13 @@ impl Progress {
 impl Timers {
     fn behind(&mut self, checkpoint: Option<u64>, age: i64, gains: bool, max_lag: i64, at: i64) -> Verdict {
         let is_first = self.waiting_since.is_none();
-        let moves = std::mem::replace(&mut self.checkpoint, checkpoint) != checkpoint && !is_first;
+        // An event that is older than the last reading is due to a fall of the checkpoint.
+        let idle_at = self.idle_at.take();
+        let arrival = idle_at.and_then(|idle_at| Some(at - age).filter(|arrival| *arrival >= idle_at));
+        let last = std::mem::replace(&mut self.checkpoint, checkpoint);
+        let has_fallen = checkpoint < last || (idle_at.is_some() && arrival.is_none());
+        let moves = self.rebuild.add(checkpoint, last, has_fallen, at) && !is_first;
         if is_first || moves {
-            // An event that is older than the last reading is due to a reset of the checkpoint.
-            let arrival = self.idle_at.take().and_then(|idle_at| Some(at - age).filter(|arrival| *arrival >= idle_at));
             self.waiting_since = arrival.or(Some(at));
         }
         self.has_moved |= moves;
@@ -168,7 +238,11 @@ impl Timers {
         if age <= max_lag {
             self.losing_since = None;
             let is_settled = age <= max_lag / 2 || at - *self.within_since.get_or_insert(at) >= max_lag.min(CONFIRM);
-            return if is_settled { Verdict::Healthy } else { Verdict::Settling };
+            if !is_settled {
+                return Verdict::Settling;
+            }
+            self.rebuild = Rebuild::default();
+            return Verdict::Healthy;
         }
         self.within_since = None;
         let waited = at - self.waiting_since.unwrap_or(at);
@@ -188,6 +262,22 @@ impl Timers {
     }
 }
 
+impl Rebuild {
+    /// Adds a checkpoint. Returns whether it is progress.
+    fn add(&mut self, checkpoint: Option<u64>, last: Option<u64>, has_fallen: bool, at: i64) -> bool {
+        if !self.has_begun {
+            (self.has_begun, self.highest) = (has_fallen, checkpoint);
+            return checkpoint != last;
+        }
+        if has_fallen {
+            self.fell_at = Some(at);
+        }
+        let is_highest = checkpoint > self.highest;
+        self.highest = self.highest.max(checkpoint);
+        is_highest
+    }
+}
+
 fn verdict(problem: Problem, lasted: i64, required: i64) -> Verdict {
     if lasted > 0 && lasted + JITTER >= required { Verdict::Confirmed(problem) } else { Verdict::Pending(problem) }
 }
@@ -201,14 +291,16 @@ impl State for Progress {
 
     fn resume(&mut self, issue: &IssueEvent) {
         self.is_settling = issue.waits_to_close();
+        self.resumed_severity = Some(issue.severity);
         self.incident.clone_from(&saved(&issue.key).incident);
     }
 
     fn skip(&mut self, pause: i64) {
-        let Timers { idle_at, waiting_since, losing_since, within_since, ahead_since, .. } = &mut self.timers;
-        for time in [idle_at, waiting_since, losing_since, within_since, ahead_since, &mut self.unlinked_since]
-            .into_iter()
-            .flatten()
+        let Timers { idle_at, waiting_since, losing_since, within_since, ahead_since, readable_since, rebuild, .. } =
+            &mut self.timers;
+        let others = [readable_since, &mut rebuild.fell_at, &mut self.unlinked_since];
+        for time in
+            [idle_at, waiting_since, losing_since, within_since, ahead_since].into_iter().chain(others).flatten()
         {
             *time += pause;
         }

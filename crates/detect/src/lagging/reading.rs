@@ -26,6 +26,10 @@ pub struct LagReading {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<LagNote>,
+    /// The type of the waiting event.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event_type: Option<Name>,
     /// The failure that it shares with other consumers.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,12 +39,15 @@ pub struct LagReading {
 /// A fact that changes the meaning of a [`Lag`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LagNote {
-    /// The checkpoint is unreadable for this reason. The lag counts from the last known one.
-    Unreadable(Name),
+    /// The checkpoint is unreadable. The lag counts from the last known one.
+    Unreadable {
+        /// The error of the store.
+        reason: Name,
+        /// Whether an event has arrived after the first failed read.
+        has_new_events: bool,
+    },
     /// The source has never read a checkpoint, for this reason.
     Unsaved(Name),
-    /// The overdue events have types that the consumer seems to ignore, such as this one.
-    Ignored(Name),
     /// No event is known to have matched its prefixes.
     Unmatched,
     /// It gains, but there is no reliable estimate.
@@ -109,13 +116,13 @@ impl LagReading {
 
     /// Creates a reading.
     pub fn new(name: Name, stream: Name, max_lag: Duration, lag: Lag) -> Self {
-        Self { name, stream, max_lag, lag, note: None, incident: None }
+        Self { name, stream, max_lag, lag, note: None, event_type: None, incident: None }
     }
 
     /// Returns the lag of the read model; `None` if the checkpoint or the stream is not current.
     pub fn age(&self) -> Option<Duration> {
         let is_unknown =
-            matches!(self.note, Some(LagNote::Unreadable(_) | LagNote::Unsaved(_) | LagNote::Unlinked { .. }));
+            matches!(self.note, Some(LagNote::Unreadable { .. } | LagNote::Unsaved(_) | LagNote::Unlinked { .. }));
         self.lag.age().filter(|_| !is_unknown)
     }
 
@@ -141,9 +148,8 @@ impl fmt::Display for LagReading {
         let lag = &self.lag;
         match &self.note {
             None => write!(f, "{lag}"),
-            Some(LagNote::Unreadable(_)) => f.write_str("lag unknown, checkpoint unreadable"),
+            Some(LagNote::Unreadable { .. }) => f.write_str("lag unknown, checkpoint unreadable"),
             Some(LagNote::Unsaved(_)) => f.write_str("lag unknown, checkpoint never read"),
-            Some(LagNote::Ignored(_)) => write!(f, "{lag}, or ignoring these events"),
             Some(LagNote::Unmatched) => f.write_str("no event is known to match its prefixes"),
             Some(LagNote::CatchingUp) => write!(f, "{lag}, catching up"),
             Some(LagNote::Unlinked { projection, .. }) => write!(f, "lag unknown, {projection} is not advancing"),

@@ -11,6 +11,10 @@ fn behind(checkpoint: i64, age: i64, gains: bool) -> Lag {
     }
 }
 
+fn unreadable(has_new_events: bool) -> LagNote {
+    LagNote::Unreadable { reason: "refused".into(), has_new_events }
+}
+
 fn detector() -> ConsumerLagging {
     ConsumerLagging::builder().build().unwrap()
 }
@@ -123,9 +127,9 @@ fn restart_with_a_wrong_clock_keeps_the_error_open() {
 #[test]
 fn note_sets_the_severity_and_the_text_of_a_stop() {
     for (note, severity, words) in [
-        (LagNote::Unreadable("refused".into()), Severity::Error, "the real lag is unknown: refused"),
+        (unreadable(true), Severity::Error, "the real lag is unknown: refused"),
+        (unreadable(false), Severity::Warning, "No event has arrived since the first failed read."),
         (LagNote::Unsaved("no row".into()), Severity::Warning, "never read a checkpoint: no row"),
-        (LagNote::Ignored("LoggedIn".into()), Severity::Warning, "such as LoggedIn"),
     ] {
         let mut detector = detector();
         let opened =
@@ -156,7 +160,7 @@ fn stopped_projection_is_an_error_after_writes_also_across_a_restart() {
 #[test]
 fn only_an_issue_that_opens_during_the_failure_of_a_store_shares_its_incident() {
     let fail = |reading: &mut LagReading| {
-        reading.note = Some(LagNote::Unreadable("refused".into()));
+        reading.note = Some(unreadable(true));
         reading.incident = Some(LagIncident { id: "store@1".into(), text: "".into() });
     };
     for (failure, is_shared) in [(150, true), (450, false)] {
@@ -166,4 +170,65 @@ fn only_an_issue_that_opens_during_the_failure_of_a_store_shares_its_incident() 
         assert_eq!(tidegate_event::internal::saved(&findings[0].key).incident.is_some(), is_shared);
         assert_eq!(play_with(&mut detector, 600..700, |_| Lag::None, fail), [], "a recovery needs a checkpoint");
     }
+}
+
+#[test]
+fn crash_loop_is_an_error_and_one_rebuild_is_quiet() {
+    let rebuild = |t| if t < 60 { Lag::None } else { behind(t, 90_000 - t, true) };
+    assert_eq!(play(&mut detector(), 0..1_800, rebuild), []);
+    // Later readings catch it slightly further on.
+    let crashing = |t| if t < 60 { Lag::None } else { behind(t % 120 + t / 900, 9_000 + t, true) };
+    let findings = play(&mut detector(), 0..3_600, crashing);
+    assert_eq!(findings[0].at, at(405));
+    assert!(cause(&findings[0]).ends_with("has fallen more than once, and has not passed 105."), "{findings:?}");
+    assert!(findings.iter().all(|finding| details(finding).severity == Severity::Error), "{findings:?}");
+}
+
+#[test]
+fn consumer_that_has_caught_up_may_rebuild_again() {
+    let rebuilds = |t: i64| if t % 900 < 30 { Lag::None } else { behind(t % 900, 9_000, true) };
+    assert_eq!(play(&mut detector(), 0..3_600, rebuilds), []);
+}
+
+#[test]
+fn open_error_stays_one_while_the_checkpoint_is_unknown() {
+    for note in [unreadable(false), LagNote::Unsaved("refused".into())] {
+        let mut detector = detector();
+        play(&mut detector, 0..330, |t| behind(7, t, false));
+        let change = |reading: &mut LagReading| reading.note = Some(note.clone());
+        assert_eq!(play_with(&mut detector, 330..400, |_| Lag::None, change), []);
+        let findings = play_with(&mut detector, 405..900, |t| behind(7, t, false), change);
+        let last = details(findings.last().unwrap());
+        assert_eq!((last.severity, last.evidence[0].value), (Severity::Error, 885.0));
+    }
+}
+
+#[test]
+fn consumer_that_stays_dead_after_the_outage_of_its_store_opens_a_new_issue_once() {
+    let (mut detector, mut ledger) = (detector(), crate::Ledger::new(tidegate_base::Random::seeded(1)));
+    let mut findings = Vec::new();
+    for start in [0, 900] {
+        let fail = |reading: &mut LagReading| reading.note = Some(unreadable(true));
+        findings.extend(play_with(&mut detector, start..start + 450, |t| behind(7, t, false), fail));
+        findings.extend(play(&mut detector, start + 450..start + 900, |t| behind(7, t, false)));
+    }
+    let events = findings.into_iter().filter_map(|finding| ledger.apply(finding));
+    let story: Vec<_> = events.filter(|event| event.is_closed() || event.sequence == 1).collect();
+    let story: Vec<_> = story.iter().map(|event| (event.at, event.is_closed(), event.stability())).collect();
+    let steady = tidegate_event::Stability::Steady;
+    assert_eq!(story, [(at(315), false, steady), (at(570), true, steady), (at(570), false, steady)]);
+}
+
+#[test]
+fn only_the_issue_of_a_consumer_that_catches_up_is_marked() {
+    let lag = |t: i64| behind(t.clamp(400, 500), 900 + t, (405..560).contains(&t));
+    let findings = play(&mut detector(), 0..900, lag);
+    let mut marks: Vec<_> = findings.iter().map(|one| tidegate_event::internal::saved(&one.key).catching_up).collect();
+    marks.dedup();
+    assert_eq!(marks, [false, true, false]);
+}
+
+#[test]
+fn saved_ignoring_loads_as_stopped() {
+    assert_eq!(serde_json::from_str::<Problem>(r#""Ignoring""#).unwrap(), Problem::Stopped);
 }

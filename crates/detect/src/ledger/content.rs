@@ -75,7 +75,8 @@ impl Content {
 
     /// Returns the latest content, marked as stale.
     pub(super) fn stale(entry: &Entry, why: String) -> Self {
-        let latest = Self::latest(entry).with_cause(why, "");
+        let mut latest = Self::latest(entry).with_cause(why, "");
+        latest.saved.catching_up = false;
         let summary = latest.summary.strip_prefix(RECOVERED).unwrap_or(&latest.summary).to_owned();
         Self { stale: true, summary, ..latest }
     }

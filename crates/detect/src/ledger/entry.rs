@@ -105,6 +105,7 @@ impl Entry {
             || content.stale != self.last.stale
             || shows_recovery
             || has_returned
+            || new.catching_up != last.catching_up
             || has_other_labels
             || (content.remedy != self.last.remedy && is_permanent(&self.last.key))
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
@@ -164,7 +165,7 @@ impl Entry {
         let mut latest = Content::latest(self).with_cause(cause, "");
         latest.saved.stability = Stability::Steady;
         latest.saved.reason = None;
-        latest.saved.within_limit = false;
+        (latest.saved.within_limit, latest.saved.catching_up) = (false, false);
         let summary = title::of(&self.last.key).unwrap_or(latest.summary);
         let content = Content { summary, stale: false, ..latest };
         IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }

@@ -2,7 +2,7 @@
 
 use chrono::DateTime;
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Reading, Sample, Severity, figure};
+use tidegate_event::{IssueEvent, Name, Reading, Sample, Severity, figure};
 
 use super::projection::Projection;
 use super::round::Samples;
@@ -67,6 +67,8 @@ pub(super) struct Stall {
     pub(super) cause: String,
     pub(super) remedy: fn(&Target<'_>) -> String,
     pub(super) evidence: Vec<Reading>,
+    /// The ID that it shares with the other consumers that the cause lists.
+    pub(super) incident: Option<Name>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -132,7 +134,7 @@ impl Tracked<Consumer> {
     fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
         let began_at = self.began_at();
         let Consumer { round, must_report, projection, subscription, pending, has_stopped, .. } = &mut self.state;
-        let is_new = std::mem::take(must_report) || round.has_changed();
+        let mut is_new = std::mem::take(must_report) || round.has_changed();
         let verdict = match kind {
             Kind::Projection => {
                 let round = round.complete(ConsumerReading::projection);
@@ -142,8 +144,10 @@ impl Tracked<Consumer> {
             }
             Kind::Subscription => {
                 let round = round.complete(ConsumerReading::subscription);
+                let former = subscription.problem;
                 let verdict = subscription.judge(&round, began_at, open_after);
-                *pending = subscription.pending(&round).map(|problem| (problem.to_owned(), Severity::Error));
+                is_new |= subscription.problem != former;
+                *pending = subscription.pending(&round, open_after).map(|problem| (problem, Severity::Error));
                 *has_stopped = Some(subscription.has_stopped(&round, open_after));
                 verdict
             }

@@ -154,6 +154,7 @@ impl Projection {
                 cause,
                 remedy: run_all,
                 evidence,
+                incident: None,
             };
         }
         if let Some(status) = &self.transition {
@@ -165,11 +166,20 @@ impl Projection {
                 cause,
                 remedy: resign,
                 evidence,
+                incident: None,
             };
         }
         let state = self.describe(round).map(|state| format!(" {state}")).unwrap_or_default();
         let cause = format!("{cause}, although there are more events.{state}");
-        Stall { problem: "has stopped making progress".to_owned(), since, severity, cause, remedy: restart, evidence }
+        Stall {
+            problem: "has stopped making progress".to_owned(),
+            since,
+            severity,
+            cause,
+            remedy: restart,
+            evidence,
+            incident: None,
+        }
     }
 
     /// Returns a sentence on how far the projection is.

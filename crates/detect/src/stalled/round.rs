@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Name, Reading, Sample};
 
-use crate::consumer_reading::{ConsumerReading, ProjectionReading, SubscriptionReading};
+use crate::consumer_reading::{ConsumerReading, Details, ProjectionReading, SubscriptionReading, Unlinked};
 use crate::kinds::metrics::TRANSITION;
 
 /// The samples of a round while they arrive.
@@ -19,6 +19,11 @@ pub(super) struct Samples {
     /// The node that has reported that status.
     #[serde(skip)]
     pub(super) leader: Option<Name>,
+    /// Boxed, because projections have none of these.
+    #[serde(skip)]
+    pub(super) details: Option<Box<Details>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unlinked: Option<Box<Unlinked>>,
 }
 
 /// A complete round, with the readings `R` of its kind of consumer.
@@ -31,6 +36,8 @@ pub(super) struct Round<R> {
     pub(super) latest: R,
     pub(super) transition: Option<Name>,
     pub(super) leader: Option<Name>,
+    pub(super) details: Option<Details>,
+    pub(super) unlinked: Option<Unlinked>,
 }
 
 pub(super) type ProjectionRound = Round<ProjectionReading>;
@@ -41,6 +48,12 @@ impl Samples {
         if *sample.name == *TRANSITION {
             self.transition = sample.labels.value("status").cloned();
             self.leader.clone_from(&sample.resource.node);
+        }
+        if let Some(details) = sample.payload::<Details>() {
+            self.details = Some(Box::new(*details));
+        }
+        if let Some(unlinked) = sample.payload::<Unlinked>() {
+            self.unlinked = Some(Box::new(unlinked.clone()));
         }
         self.current.add(sample);
         if let (ConsumerReading::Subscription(current), ConsumerReading::Subscription(known)) =
@@ -59,6 +72,8 @@ impl Samples {
             latest: select(&self.latest()),
             transition: self.transition.clone(),
             leader: self.leader.clone(),
+            details: self.details.as_deref().copied(),
+            unlinked: self.unlinked.as_deref().cloned(),
         }
     }
 
@@ -67,7 +82,7 @@ impl Samples {
         self.known = self.latest();
         self.current = ConsumerReading::Empty;
         self.at = at;
-        self.transition = None;
+        (self.transition, self.details, self.unlinked) = (None, None, None);
     }
 
     pub(super) fn has_changed(&self) -> bool {
@@ -104,7 +119,7 @@ impl ProjectionRound {
 impl SubscriptionRound {
     /// Returns whether the counters have started again, as on a new leader. That is no progress.
     pub(super) fn has_restarted(&self) -> bool {
-        self.change(|it| it.delivered) < 0.0
+        self.current.has_restarted(&self.known)
     }
 
     pub(super) fn evidence(&self) -> Vec<Reading> {

@@ -1,14 +1,12 @@
-//! Decides whether a persistent subscription is stalled, and why. Times are in milliseconds.
-//!
-//! A delivery is no progress: the server repeats messages that are not acknowledged, and so does a new leader.
+//! Decides which problem a persistent subscription has. Times are in milliseconds.
 
 use serde::{Deserialize, Serialize};
 use tidegate_event::Reading;
 
-use super::acknowledgements::{Acknowledgements, Sign};
 use super::backlog::{Backlog, Growth, Measurement};
 use super::consumer::{PENDING_AFTER, Verdict};
-use super::problem::{BACKLOG, Problem};
+use super::problem::{BACKLOG, Problem, UNLINKED};
+use super::progress::{Progress, Step};
 use super::round::SubscriptionRound;
 use crate::consumer_reading::MIN_CHECKPOINT;
 
@@ -18,167 +16,154 @@ const CONNECTED_PENDING_AFTER: i64 = 120_000;
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Subscription {
-    /// Whether an event has arrived since the last delivery.
-    has_input: bool,
-    /// The first round with work and without a delivery.
-    pub(super) waiting_since: Option<i64>,
-    /// The time without measurements by which that was moved.
-    skipped: i64,
-    /// Whether the details have shown that no message waits, and no event has arrived since.
-    is_drained: bool,
-    acknowledgements: Acknowledgements,
+    #[serde(flatten)]
+    pub(super) progress: Progress,
     backlog: Backlog,
     /// The last low point of the backlog while it grew. The issue closes at half of it.
     low_point: f64,
+    /// Since when its stream is deleted, or the first read of it has not ended.
+    unreadable_since: Option<i64>,
+    /// Since when applications have written while the projection of its stream does not run.
+    unlinked_since: Option<i64>,
     /// When the leader has logged a fault.
     pub(super) faulted_at: Option<i64>,
     /// The problem of the open issue, and its start if that is known.
-    problem: Option<(Problem, Option<i64>)>,
+    pub(super) problem: Option<(Problem, Option<i64>)>,
 }
 
 impl Subscription {
     pub(super) fn reset(&mut self) {
-        self.has_input = false;
-        self.waiting_since = None;
-        self.acknowledgements.reset();
+        self.progress.reset();
         self.backlog = Backlog::default();
+        (self.unreadable_since, self.unlinked_since) = (None, None);
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
-        self.waiting_since = self.waiting_since.map(|since| since + pause);
-        self.skipped += pause.max(0);
-        self.acknowledgements.skip(pause);
+        self.progress.skip(pause);
         self.backlog.skip(pause);
+        for since in [&mut self.unreadable_since, &mut self.unlinked_since].into_iter().flatten() {
+            *since += pause;
+        }
     }
 
     pub(super) fn resume(&mut self, evidence: &[Reading]) {
-        let backlog = evidence.iter().find(|reading| *reading.name == *BACKLOG);
-        self.problem = backlog.map(|_| (Problem::FallsBehind, None));
-        self.low_point = backlog.map_or(0.0, |backlog| backlog.value);
+        let find = |name: &str| evidence.iter().find(|reading| *reading.name == *name);
+        let problem = find(BACKLOG).map(|_| Problem::FallsBehind).or(find(UNLINKED).map(|_| Problem::Unlinked));
+        self.problem = problem.map(|problem| (problem, None));
+        self.low_point = find(BACKLOG).map_or(0.0, |backlog| backlog.value);
     }
 
     /// `began_at`: the start of the open issue, if there is one.
     pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> Verdict {
-        let sign = self.acknowledgements.add(round);
-        self.add(round, sign);
-        let growth = self.measure_backlog(round, sign, open_after).map(|growth| (Problem::FallsBehind, growth.since));
-        if let Some((problem, since)) = self.find_problem(round, open_after).or(growth) {
+        let step = self.progress.add(round);
+        self.add(round);
+        let growth = self.measure_backlog(round, step, open_after).map(|growth| (Problem::FallsBehind, growth.since));
+        if let Some((problem, since)) = self.find_problem(round, open_after, open_after).or(growth) {
             // The timers start again after missing data, but the stall has gone on.
             let same = self
                 .problem
                 .filter(|(former, _)| former.headline() == problem.headline() && problem != Problem::Faulted);
-            self.problem = Some((problem, same.and_then(|(_, since)| since).or(Some(since))));
+            self.problem = Some((problem, same.map_or(Some(since), |(_, since)| since)));
         } else if began_at.is_none() {
             return Verdict::Same;
-        } else if let Some(cause) = self.recovery(round, sign) {
+        } else if let Some(cause) = self.recovery(round, step) {
             self.backlog = Backlog::default();
             self.problem = None;
             return Verdict::Recovered(cause);
         }
-        let (problem, since) = self.problem.get_or_insert((why_waiting(round), None));
-        if matches!(problem, Problem::NoConsumer | Problem::Hangs | Problem::NoDelivery) {
-            *problem = why_waiting(round);
+        let current = unreadable(round).unwrap_or_else(|| self.why_waiting(round, open_after));
+        let (problem, since) = self.problem.get_or_insert((current, None));
+        if problem.is_stop() {
+            *problem = current;
         }
-        Verdict::Met(problem.describe(round, *since.get_or_insert(began_at.unwrap_or(round.at))))
+        let since = *since.get_or_insert(began_at.unwrap_or(round.at));
+        let mut stall = problem.describe(round, since, self.progress.unfinished());
+        // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other groups.
+        stall.incident.take_if(|_| began_at.is_some_and(|began_at| began_at != since));
+        Verdict::Met(stall)
     }
 
     /// Returns the problem that opens an issue if it lasts.
-    pub(super) fn pending(&self, round: &SubscriptionRound) -> Option<&'static str> {
-        match self.find_problem(round, PENDING_AFTER)?.0 {
-            Problem::NoConsumer => Some("has waiting events, but no consumer"),
-            Problem::StreamDeleted => Some(Problem::StreamDeleted.headline()),
-            _ => self.find_problem(round, CONNECTED_PENDING_AFTER).map(|(problem, _)| problem.headline()),
+    pub(super) fn pending(&self, round: &SubscriptionRound, open_after: i64) -> Option<String> {
+        match self.find_problem(round, PENDING_AFTER, open_after)?.0 {
+            Problem::NoConsumer => Some("has waiting events, but no consumer".to_owned()),
+            problem @ (Problem::StreamDeleted | Problem::Unlinked) => Some(problem.summary(round)),
+            _ => Some(self.find_problem(round, CONNECTED_PENDING_AFTER, open_after)?.0.summary(round)),
         }
     }
 
     /// Returns whether its consumer has stopped, also before the issue opens.
     pub(super) fn has_stopped(&self, round: &SubscriptionRound, open_after: i64) -> bool {
-        let is_connected = why_waiting(round) != Problem::NoConsumer;
-        let delay = if is_connected { CONNECTED_PENDING_AFTER.min(open_after / 4) } else { 0 };
-        let problem = self.problem.map(|(problem, _)| problem).or_else(|| Some(self.find_problem(round, delay)?.0));
-        matches!(problem, Some(Problem::NoConsumer | Problem::Hangs | Problem::Retries | Problem::NoDelivery))
+        let delay = if round.current.is_abandoned() { 0 } else { CONNECTED_PENDING_AFTER.min(open_after / 4) };
+        let found = || Some(self.find_problem(round, delay, open_after)?.0);
+        self.problem.map(|(problem, _)| problem).or_else(found).is_some_and(Problem::is_stop)
     }
 
-    fn add(&mut self, round: &SubscriptionRound, sign: Sign) {
-        let has_moved = round.delivered() > 0.0 || sign != Sign::None;
-        let was_drained = self.is_drained && round.new_events() <= 0.0 && round.change(|it| it.connections) == 0.0;
-        self.is_drained = round.current.waiting.map_or(was_drained, |waiting| waiting == 0.0);
-        self.has_input = !has_moved && (self.has_input || round.new_events() > 0.0);
-        if has_moved || round.is_serving() {
+    fn add(&mut self, round: &SubscriptionRound) {
+        if round.delivered() > 0.0 || round.is_serving() {
             self.faulted_at = self.faulted_at.filter(|at| *at >= round.at);
         }
-
-        let has_work = self.has_input || round.current.has_work() || round.latest.is_deleted();
-        let is_waiting = !has_moved && (has_work || (round.current.has_waiting_events() && !self.is_drained));
-        if self.waiting_since.is_none() {
-            self.skipped = 0;
-        }
-        self.waiting_since = is_waiting.then(|| self.waiting_since.unwrap_or(round.at));
+        self.unreadable_since = unreadable(round).map(|_| self.unreadable_since.unwrap_or(round.at));
+        let unlinked = round.unlinked.as_ref();
+        self.unlinked_since =
+            unlinked.and_then(|one| self.unlinked_since.or(one.has_missed_writes.then_some(round.at)));
     }
 
     /// Measures the backlog after a checkpoint. At other times, the consumer may be far ahead of the last one.
-    fn measure_backlog(&mut self, round: &SubscriptionRound, sign: Sign, open_after: i64) -> Option<Growth> {
-        let backlog = round.backlog().filter(|backlog| sign == Sign::Checkpoint || *backlog < MIN_CHECKPOINT)?;
+    fn measure_backlog(&mut self, round: &SubscriptionRound, step: Step, open_after: i64) -> Option<Growth> {
+        let backlog = round.backlog().filter(|backlog| step.has_checkpoint || *backlog < MIN_CHECKPOINT)?;
         let growth = self.backlog.add(Measurement { at: round.at, backlog, end: round.current.end()? }, open_after)?;
         self.low_point = growth.low;
         Some(growth)
     }
 
-    /// Returns the problem that has lasted for long enough, with its start.
-    fn find_problem(&self, round: &SubscriptionRound, open_after: i64) -> Option<(Problem, i64)> {
-        let has_lasted = |since: i64| round.at - since >= open_after;
+    /// Returns the problem that has lasted for `delay`, with its start.
+    fn find_problem(&self, round: &SubscriptionRound, delay: i64, open_after: i64) -> Option<(Problem, i64)> {
+        let lasting = |since: Option<i64>| since.filter(|since| round.at - since >= delay);
         if let Some(at) = self.faulted_at {
             return Some((if round.latest.is_deleted() { Problem::StreamDeleted } else { Problem::Faulted }, at));
         }
-        // The backlog may have expired, or the group may allow long jobs.
-        let is_certain = self.has_input || round.current.is_unread() || round.latest.is_deleted();
-        if round.current.lacks_details() && !is_certain {
-            return None;
+        if let Some(problem) = unreadable(round) {
+            return Some((problem, lasting(self.unreadable_since)?));
         }
-        // A job may take 90 % of the group's timeout, if it holds up no other.
-        let allowed = round.latest.timeout.filter(|_| self.is_drained && round.in_flight() > 0.0);
-        let is_long_job =
-            |since: i64| allowed.is_some_and(|seconds| (round.at - since) as f64 / 1_000.0 < seconds * 0.9);
-        if let Some(since) = self.waiting_since.filter(|since| has_lasted(*since) && !is_long_job(*since)) {
-            return Some((why_waiting(round), since - self.skipped));
-        }
-        self.acknowledgements
-            .missing_since(round)
-            .filter(|since| has_lasted(*since))
-            .map(|since| (Problem::Retries, since))
+        let stop = self.progress.stalled_since(round, delay).map(|since| (self.why_waiting(round, open_after), since));
+        stop.or(lasting(self.unlinked_since).map(|since| (Problem::Unlinked, since)))
     }
 
     /// Returns why the issue closes, if no problem is found in this round.
-    fn recovery(&self, round: &SubscriptionRound, sign: Sign) -> Option<&'static str> {
-        match self.problem {
-            Some((Problem::FallsBehind, _)) => {
+    fn recovery(&self, round: &SubscriptionRound, step: Step) -> Option<&'static str> {
+        match self.problem.map(|(problem, _)| problem) {
+            _ if unreadable(round).is_some() => None,
+            Some(Problem::FallsBehind) => {
                 let has_shrunk =
                     round.backlog().is_some_and(|backlog| backlog < MIN_CHECKPOINT.max(self.low_point / 2.0));
-                (has_shrunk || self.is_drained).then_some("The backlog of the subscription has shrunk.")
+                (has_shrunk || step.is_drained).then_some("The backlog of the subscription has shrunk.")
             }
-            _ if sign != Sign::None => Some("The subscription makes progress again."),
-            Some((Problem::NoDelivery, _)) if self.is_drained && self.waiting_since.is_none() => {
-                Some("No message waits in the subscription.")
+            Some(Problem::Unlinked) => round.unlinked.is_none().then_some("The system projection runs again."),
+            _ if step.has_finished => Some("The subscription makes progress again."),
+            Some(Problem::Faulted | Problem::Unread) => {
+                round.is_serving().then_some("The subscription accepts its consumers again.")
             }
-            Some((Problem::Faulted | Problem::Unread, _)) if round.is_serving() => {
-                Some("The subscription accepts its consumers again.")
-            }
-            _ => None,
+            _ => step.is_drained.then_some("No message waits in the subscription."),
+        }
+    }
+
+    /// Returns why nothing finishes. A consumer that subscribes again after each error can be gone at each scrape.
+    fn why_waiting(&self, round: &SubscriptionRound, open_after: i64) -> Problem {
+        if self.progress.delivered_at().is_some_and(|at| round.at - at <= open_after / 5) {
+            Problem::Retries
+        } else if round.current.is_abandoned() {
+            Problem::NoConsumer
+        } else if round.in_flight() > 0.0 {
+            Problem::Hangs
+        } else {
+            Problem::NoDelivery
         }
     }
 }
 
-/// Returns why a subscription with work delivers nothing.
-fn why_waiting(round: &SubscriptionRound) -> Problem {
-    if round.latest.is_deleted() {
-        Problem::StreamDeleted
-    } else if round.current.is_unread() {
-        Problem::Unread
-    } else if round.current.is_abandoned() {
-        Problem::NoConsumer
-    } else if round.in_flight() > 0.0 {
-        Problem::Hangs
-    } else {
-        Problem::NoDelivery
-    }
+/// Returns why the group cannot read its stream.
+fn unreadable(round: &SubscriptionRound) -> Option<Problem> {
+    let deleted = round.latest.is_deleted().then_some(Problem::StreamDeleted);
+    deleted.or(round.current.is_unread().then_some(Problem::Unread))
 }

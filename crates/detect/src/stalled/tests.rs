@@ -1,6 +1,7 @@
 use super::*;
 use crate::test_util::{Receive, at, cause, cluster, details, gap, node, observe, open_issue, tick, verdicts};
 
+mod details;
 mod projections;
 mod subscriptions;
 

@@ -6,6 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use chrono::{DateTime, Utc};
 use tidegate_event::{ClusterState, Name, NodeState};
 
+use crate::projections::links::Links;
+
 #[derive(Debug, Default)]
 pub(crate) struct Latest(Mutex<Results>);
 
@@ -21,8 +23,7 @@ pub(crate) struct Results {
     pub(crate) earlier_end: Option<u64>,
     /// The gRPC calls of the source to each node since its last scrape.
     pub(crate) own_calls: BTreeMap<Name, f64>,
-    #[cfg(feature = "consumers")]
-    pub(crate) links: crate::lag::Links,
+    pub(crate) links: Links,
     /// When a node was last seen to have just started or stopped.
     pub(crate) last_start: Option<DateTime<Utc>>,
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{CONSUMER_COUNT, CONSUMER_LAG, CONSUMER_LISTED};
-use tidegate_event::{Name, Resource, Sample, SampleKind};
+use tidegate_event::{Name, Resource, Sample, SampleKind, text};
 
 use crate::texts;
 
@@ -119,4 +119,12 @@ impl List {
     pub(crate) fn resend(&mut self) {
         self.sent = None;
     }
+}
+
+/// Joins the names of the consumers that an alert lists.
+pub(crate) fn join_names(names: impl ExactSizeIterator<Item = impl AsRef<str>>) -> String {
+    const NAMED: usize = 20;
+    let count = names.len();
+    let list = names.take(NAMED).map(|name| text::line(name.as_ref(), 80)).collect::<Vec<_>>().join(", ");
+    if count > NAMED { format!("{list} and {} more", count - NAMED) } else { list }
 }

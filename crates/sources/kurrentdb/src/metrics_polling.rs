@@ -252,6 +252,7 @@ impl MetricsPoller {
             self.volumes.add_measured(&mut samples, origin);
             self.queues.add_measured(&mut samples, origin);
         }
+        let mut payloads = Vec::new();
         if let Some((projections, subscriptions, connectors)) = self.leader.as_deref_mut() {
             if self.has_paused {
                 subscriptions.start_loading(at);
@@ -271,8 +272,8 @@ impl MetricsPoller {
                 pace: self.pace,
             };
             projections.complete(&mut samples, &self.reader, &leader, origin).await;
-            #[cfg(feature = "consumers")]
             self.latest.lock().links.observe(&self.node.name, &samples, leader.has_new_events);
+            payloads = subscriptions.payloads(&self.latest.lock().links, origin);
             projections.add_supplies(&mut supplies);
             subscriptions.add_supplies(&mut supplies);
             samples.extend(connectors.poll(&self.client, &self.node, self.reader.version(), origin, self.pace).await);
@@ -295,11 +296,12 @@ impl MetricsPoller {
         self.latest.set_calls(&self.node.name, has_failed_calls || !blocked.is_empty(), has_appended);
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
-        signals.reserve(samples.len() + originals.len() + supplies.len() + 2);
+        signals.reserve(samples.len() + payloads.len() + originals.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);
             signals.push(sample.into());
         }
+        signals.extend(payloads.into_iter().map(Signal::from));
         signals.extend(self.series.finish(at).into_iter().map(Signal::from));
         signals.extend(originals.into_iter().map(Signal::from));
         Ok((signals, supplies))

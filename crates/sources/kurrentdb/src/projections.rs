@@ -21,6 +21,7 @@ use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
 use crate::supplies::{self, Supplies};
 
+pub(crate) mod links;
 mod subsystem;
 mod writes;
 

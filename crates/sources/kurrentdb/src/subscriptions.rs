@@ -2,7 +2,6 @@
 //!
 //! Without the list, the issues of a deleted subscription stay open, and only the log shows a fault.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -10,20 +9,24 @@ use chrono::{DateTime, Utc};
 use futures::future::join_all;
 use http::StatusCode;
 use serde_json::Value;
-use tidegate_detect::internal::{ConsumerReading, DETAILS_MISSING, MIN_CHECKPOINT, SubscriptionReading};
-use tidegate_event::Sample;
-use tidegate_event::internal::{Audience, Request, Shortage};
+use tidegate_detect::internal::{ConsumerReading, Details, MIN_CHECKPOINT, SubscriptionReading, Unlinked};
+use tidegate_event::internal::{Request, Shortage};
+use tidegate_event::{Name, Sample};
 use tokio::time::Instant;
 
+use self::schedule::Schedule;
 use crate::consumers::Consumers;
-use crate::list::{Key, Names, Origin};
+use crate::list::{Key, Names, Origin, join_names};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
+use crate::projections::links::{Linking, Links, projection_of};
 use crate::supplies::{self, Supplies};
+use crate::texts;
 
 mod details;
 mod parked;
 mod parked_feed;
+mod schedule;
 
 pub(crate) use parked::ParkedReasons;
 
@@ -47,12 +50,9 @@ const NAMES: Names = Names {
 const LOADING: f64 = 60.0;
 /// The number of subscriptions whose details are read at the same time.
 const DETAILS_PER_BATCH: usize = 16;
-/// The most batches in one scrape, and the time in which they start. After the first, they have only unread details.
-const BATCHES: (usize, Duration) = (4, Duration::from_secs(1));
-/// The number of scrapes without a checkpoint after which the details are first read.
-const FIRST_DETAILS: u32 = 2;
-/// The number of scrapes between two requests for the details of a subscription.
-const DETAILS_INTERVAL: u32 = 4;
+/// The time in a scrape after which no further batch starts.
+const DETAILS_TIME: Duration = Duration::from_secs(1);
+const UPTIME: &str = "kurrentdb.proc_up_time_seconds";
 /// The backlog below which the last known event is the end of the stream. By default, the server reads 500 events ahead.
 const READ_AHEAD: f64 = 200.0;
 
@@ -70,26 +70,19 @@ pub(crate) struct Subscriptions {
     /// The most checkpoints and parked messages that the subscriptions have written between the last two scrapes.
     pub(crate) own_events: f64,
     measured_at: DateTime<Utc>,
+    /// The first scrape in which this process was the leader, in milliseconds, and its last uptime.
+    process: Option<(i64, f64)>,
 }
 
 /// The values that show whether a subscription may have an issue.
 #[derive(Default)]
 struct Subscription {
     reading: SubscriptionReading,
-    /// Whether events wait, and none was delivered since they arrived.
-    is_waiting: bool,
-    /// The number of scrapes with work and without a checkpoint, since the details were last read.
-    stuck_for: u32,
-    details: Details,
-}
-
-/// The result of the requests for the details since a subscription became stuck.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Details {
-    #[default]
-    Unread,
-    Failed,
-    Read,
+    /// Whether events have arrived since the last delivery.
+    has_input: bool,
+    /// Whether nothing was delivered since the scrape before.
+    is_still: bool,
+    schedule: Schedule,
 }
 
 impl Subscriptions {
@@ -102,6 +95,7 @@ impl Subscriptions {
             has_new_events: false,
             own_events: 0.0,
             measured_at: DateTime::UNIX_EPOCH,
+            process: None,
         }
     }
 
@@ -123,7 +117,7 @@ impl Subscriptions {
     ) {
         let is_due = self.consumers.observe(samples);
         self.measure(samples, origin.at, pace);
-        let has_problem = self.last.iter().any(|(key, one)| one.has_problem() && !self.consumers.is_deleted(key));
+        let has_problem = self.existing().any(|(_, one)| one.has_problem());
         if is_due || has_problem || !self.unread.is_empty() {
             match client.get(node, &SUBSCRIPTIONS, true).await.map_err(|error| error.to_string()) {
                 // With subscriptions in the metrics, a proxy blocks the path.
@@ -137,7 +131,7 @@ impl Subscriptions {
                 }
             }
         }
-        samples.extend(self.read_details(client, node, origin).await);
+        self.read_details(client, node).await;
         self.consumers.remove_deleted(samples);
         if self.loaded_at.is_some_and(|at| (origin.at - at).as_seconds_f64().abs() * pace < LOADING) {
             samples
@@ -145,50 +139,67 @@ impl Subscriptions {
         }
     }
 
-    /// Reads the details that are due, unread ones first, and marks the subscriptions that still lack them.
-    async fn read_details(&mut self, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Vec<Sample> {
-        let mut due: Vec<_> =
-            self.last.iter_mut().filter(|(key, one)| one.needs_details() && !self.consumers.is_deleted(key)).collect();
-        due.sort_by_key(|(_, one)| (one.details != Details::Unread, Reverse(one.stuck_for)));
-        let unread = due.iter().filter(|(_, one)| one.details == Details::Unread).count();
-        due.truncate(unread.max(DETAILS_PER_BATCH));
-        let (mut samples, start) = (Vec::new(), Instant::now());
-        for batch in due.chunks_mut(DETAILS_PER_BATCH).take(BATCHES.0) {
-            let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node, origin))).await;
-            for ((_, subscription), response) in batch.iter_mut().zip(responses) {
-                let is_read = response.is_some() || subscription.details == Details::Read;
-                subscription.details = if is_read { Details::Read } else { Details::Failed };
-                subscription.stuck_for = 0;
-                samples.extend(response.into_iter().flatten());
+    async fn read_details(&mut self, client: &NodeClient, node: &Node) {
+        let existing = self.last.iter_mut().filter(|(key, _)| !self.consumers.is_deleted(key));
+        let mut due = schedule::select(existing.map(|(key, one)| (key, &mut one.schedule)));
+        let (start, since) = (Instant::now(), self.process.map_or(0, |(since, _)| since));
+        for batch in due.chunks_mut(DETAILS_PER_BATCH) {
+            let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node, since))).await;
+            for ((_, schedule), response) in batch.iter_mut().zip(responses) {
+                schedule.record(response);
             }
-            if start.elapsed() > BATCHES.1 {
+            if start.elapsed() > DETAILS_TIME {
                 break;
             }
         }
-        for mut mark in
-            self.undecided().filter_map(|(key, _)| origin.gauge(DETAILS_MISSING, &NAMES.labels_of(key), 1.0))
-        {
-            mark.audience = Audience::Detectors;
-            samples.push(mark);
+    }
+
+    fn existing(&self) -> impl Iterator<Item = (&Key, &Subscription)> {
+        self.last.iter().filter(|(key, _)| !self.consumers.is_deleted(key)).map(|(key, one)| (key, &**one))
+    }
+
+    /// Returns the samples that carry the details of the groups, and the projections of their streams that may not run.
+    pub(crate) fn payloads(&self, links: &Links, origin: Origin<'_>) -> Vec<Sample> {
+        let labelled = |key, sample: Sample| {
+            let labels = NAMES.labels_of(key).into_iter().map(|(name, value)| (texts::name(name), texts::name(value)));
+            sample.with_labels(labels.collect())
+        };
+        let mut samples = Vec::new();
+        let mut unlinked: BTreeMap<&str, Vec<&Key>> = BTreeMap::new();
+        for (key, one) in self.existing() {
+            let carry =
+                |details| Sample::carrying(texts::name(Details::METRIC), origin.resource.clone(), details, origin.at);
+            samples.extend(one.schedule.result().map(|details| labelled(key, carry(details))));
+            // The detector may have an issue from before a restart.
+            let may_miss_writes = |_: &&str| links.state(&key.0, Linking::MissesWrites) == Linking::MissesWrites;
+            if let Some(projection) = projection_of(&key.0).filter(may_miss_writes) {
+                unlinked.entry(projection).or_default().push(key);
+            }
+        }
+        for (projection, keys) in unlinked {
+            let groups = (keys.len() > 1).then(|| list_groups(&keys));
+            for key in keys {
+                let has_missed_writes = links.state(&key.0, Linking::Works) == Linking::MissesWrites;
+                let payload = Unlinked { projection: projection.into(), has_missed_writes, groups: groups.clone() };
+                samples.push(labelled(
+                    key,
+                    Sample::carrying(Unlinked::METRIC, origin.resource.clone(), payload, origin.at),
+                ));
+            }
         }
         samples
     }
 
-    fn undecided(&self) -> impl Iterator<Item = (&Key, &Subscription)> {
-        // A group that cannot read its stream has a problem regardless of its details.
-        let is_faulted = |key, one: &Subscription| one.reading.is_deleted() || self.unread.contains(key);
-        self.last
-            .iter()
-            .map(|(key, one)| (key, &**one))
-            .filter(move |(key, one)| one.is_undecided() && !is_faulted(*key, one) && !self.consumers.is_deleted(key))
-    }
-
     pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
         supplies::add_list(supplies, Request::Subscriptions, &self.consumers.supply);
-        let lack = if self.undecided().any(|(_, one)| one.details == Details::Failed) {
-            let fix = "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy";
-            Shortage::Missing.because("cannot read the details of some subscriptions with an old checkpoint", fix)
-        } else if self.undecided().next().is_some() {
+        // A group that cannot read its stream has a problem regardless of its details.
+        let readable = || self.existing().filter(|(key, one)| !one.reading.is_deleted() && !self.unread.contains(*key));
+        let lack = if readable().any(|(_, one)| one.schedule.has_failed()) {
+            Shortage::Partial.because(
+                "cannot read the details of some subscriptions, so only some kinds of stalls are detected",
+                "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy",
+            )
+        } else if readable().any(|(_, one)| one.schedule.is_overdue()) {
             Shortage::Partial.because("the details of some subscriptions with an old checkpoint are not read yet", "")
         } else {
             return;
@@ -218,83 +229,71 @@ impl Subscriptions {
                 readings.entry(key).or_default().add(sample);
             }
         }
-        let new = |reading: ConsumerReading| {
-            Box::new(Subscription { reading: reading.subscription(), ..Subscription::default() })
-        };
-        let mut current: BTreeMap<_, _> = readings.into_iter().map(|(key, reading)| (key, new(reading))).collect();
+        self.follow_process(samples, at);
         self.has_new_events = false;
         self.own_events = 0.0;
         let seconds = (at - std::mem::replace(&mut self.measured_at, at)).as_seconds_f64().abs() * pace;
-        for (key, subscription) in &mut current {
-            let Some(last) = self.last.get(key) else { continue };
-            subscription.follow(last);
-            self.own_events += subscription.most_events_since(last, seconds);
-            let was_at_end = last.reading.end() > Some(0.0) && !last.reading.is_behind_by(READ_AHEAD);
-            self.has_new_events |=
-                was_at_end && subscription.reading.end() > last.reading.end() && !key.0.starts_with('$');
+        let mut earlier = std::mem::take(&mut self.last);
+        for (key, reading) in readings {
+            let now = reading.subscription();
+            let new = || Box::new(Subscription { reading: now, ..Subscription::default() });
+            let mut subscription = earlier.remove(&key).unwrap_or_else(new);
+            let last = subscription.reading;
+            self.own_events += subscription.most_events_until(&now, seconds);
+            let was_at_end = last.end() > Some(0.0) && !last.is_behind_by(READ_AHEAD);
+            self.has_new_events |= was_at_end && now.end() > last.end() && !key.0.starts_with('$');
+            if now.has_restarted(&last) {
+                self.start_loading(at);
+            }
+            subscription.advance(now);
+            self.last.insert(key, subscription);
         }
-        // The counters start again when the leader restarts its subscriptions.
-        if current
-            .iter()
-            .any(|(key, one)| self.last.get(key).is_some_and(|last| one.reading.delivered < last.reading.delivered))
-        {
+    }
+
+    /// Forgets the groups if the node has restarted between two scrapes, and is the leader again.
+    fn follow_process(&mut self, samples: &[Sample], at: DateTime<Utc>) {
+        let uptime = samples.iter().find(|sample| *sample.name == *UPTIME).map(Sample::value);
+        let (since, last) = self.process.get_or_insert((at.timestamp_millis(), 0.0));
+        if uptime.is_some_and(|uptime| uptime < std::mem::replace(last, uptime)) {
+            *since = at.timestamp_millis();
+            self.last.clear();
             self.start_loading(at);
         }
-        self.last = current;
     }
 }
 
 impl Subscription {
-    fn follow(&mut self, last: &Self) {
-        let reading = &self.reading;
-        self.is_waiting = self.waits_since(last);
-        // Deliveries without a checkpoint may be repetitions.
-        let is_behind = reading.stream_checkpoint.is_some() && reading.is_behind_by(MIN_CHECKPOINT);
-        let has_work = self.is_waiting || reading.has_work() || is_behind;
-        if has_work && reading.checkpoint() <= last.reading.checkpoint() {
-            self.stuck_for = last.stuck_for.saturating_add(1);
-            // The details do not show the messages that a consumer has returned since.
-            self.details = if reading.connections == last.reading.connections { last.details } else { Details::Unread };
-            if self.details != last.details {
-                self.stuck_for = self.stuck_for.max(FIRST_DETAILS);
-            }
-        }
-    }
-
-    fn needs_details(&self) -> bool {
-        self.stuck_for >= if self.details == Details::Unread { FIRST_DETAILS } else { DETAILS_INTERVAL }
-    }
-
-    /// Returns whether the detector must wait for the details. If they fail, a missing or hanging consumer is evidence enough.
-    fn is_undecided(&self) -> bool {
-        match self.details {
-            Details::Unread => self.needs_details(),
-            Details::Failed => self.reading.connections > Some(0.0) && !self.reading.has_work(),
-            Details::Read => false,
-        }
+    fn advance(&mut self, now: SubscriptionReading) {
+        let last = std::mem::replace(&mut self.reading, now);
+        let was_waiting = self.has_input && self.schedule.current().is_none_or(|details| !details.is_drained());
+        self.has_input = now.delivered <= last.delivered && (was_waiting || now.end() > last.end());
+        self.is_still = now.delivered <= last.delivered;
+        self.schedule.add(&now, &last, self.has_input);
     }
 
     /// Returns the most events that it has written: parked messages, and a checkpoint each second or each few messages.
-    fn most_events_since(&self, last: &Self, seconds: f64) -> f64 {
-        let (now, last) = (&self.reading, &last.reading);
+    fn most_events_until(&self, now: &SubscriptionReading, seconds: f64) -> f64 {
+        let last = &self.reading;
         let delivered = (now.delivered.unwrap_or_default() - last.delivered.unwrap_or_default()).abs();
         let checkpoints = if now.checkpoint() > last.checkpoint() { seconds + delivered / MIN_CHECKPOINT } else { 0.0 };
         let has_parked = now.parked > Some(0.0) || last.parked > Some(0.0);
         checkpoints + if has_parked { delivered + last.in_flight.unwrap_or_default() } else { 0.0 }
     }
 
-    fn waits_since(&self, last: &Self) -> bool {
+    /// Returns whether it may have an issue that its deletion must close.
+    fn has_problem(&self) -> bool {
         let now = &self.reading;
         // An issue from before the start of the agent can be open for a single event.
         let may_have_issue = now.is_abandoned() && now.end() > now.stream_checkpoint.or(Some(0.0));
-        let has_input = last.is_waiting || now.end() > last.reading.end();
-        let has_work = has_input || now.has_work() || now.has_waiting_events() || may_have_issue;
-        has_work && now.delivered <= last.reading.delivered
+        let by_metrics = self.has_input || now.in_flight > Some(0.0) || may_have_issue;
+        let has_work = self.schedule.current().map_or(by_metrics, |details| !details.is_drained());
+        now.parked > Some(0.0) || now.is_deleted() || (has_work && self.is_still)
     }
+}
 
-    fn has_problem(&self) -> bool {
-        self.reading.parked > Some(0.0) || self.is_waiting
-    }
+fn list_groups(keys: &[&Key]) -> Name {
+    let name = |(stream, group): &&Key| format!("{} on {stream}", group.as_deref().unwrap_or_default());
+    format!("These groups use the same projection: {}.", join_names(keys.iter().map(name))).into()
 }
 
 /// Returns the subscriptions in a response; `None` if one of them cannot be read.

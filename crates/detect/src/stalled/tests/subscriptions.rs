@@ -1,4 +1,4 @@
-//! The causes for which a subscription stalls, and the healthy cases that look alike.
+//! The causes for which a subscription stalls, and the healthy cases that look alike, on a server without details.
 
 use tidegate_event::{Fields, LogRecord};
 
@@ -36,16 +36,14 @@ fn closes(findings: &[Finding]) -> Vec<&str> {
 #[test]
 fn each_cause_is_named_and_survives_a_new_leader() {
     type Script = fn(f64) -> Group;
-    let cases: [(Script, &str); 7] = [
+    let cases: [(Script, &str); 5] = [
         (|_| Group { checkpoint: 0.0, delivered: 0.0, connections: 0.0, ..IDLE }, "No consumer is connected."),
         (|_| Group { end: 900.0, connections: 0.0, ..IDLE }, "No consumer is connected."),
         (|_| Group { end: 105.0, in_flight: 5.0, ..IDLE }, "has received messages, but does not acknowledge them."),
         (
             |minute| Group { end: 105.0, in_flight: 5.0, delivered: 100.0 + minute * 10.0, ..IDLE },
-            "so the server repeats them.",
+            "so the server repeats or parks them.",
         ),
-        (|_| Group { end: 900.0, delivered: 0.0, ..IDLE }, "Its checkpoint is at 100, the last event at 900."),
-        (|_| Group { end: 900.0, delivered: 50.0, ..IDLE }, "Its checkpoint is at 100, the last event at 900."),
         (|_| Group { end: i64::MAX as f64, ..IDLE }, "Its stream was hard-deleted."),
     ];
     for (group, expected) in cases {
@@ -157,7 +155,7 @@ fn consumer_that_crashes_between_the_scrapes_makes_no_progress() {
     let crashing =
         |minute: f64| Group { end: 900.0, delivered: (minute / 2.0).floor() * 10.0, connections: 0.0, ..IDLE };
     let findings = run(&mut subscription_detector(), 0..30, crashing);
-    assert!(cause(&findings[0]).ends_with("so the server repeats them."), "{findings:?}");
+    assert!(cause(&findings[0]).ends_with("so the server repeats or parks them."), "{findings:?}");
     assert_eq!(closes(&findings), [""; 0]);
 }
 
@@ -189,8 +187,8 @@ fn backlog_that_grows_in_batches_is_one_warning() {
     assert_eq!(closes(&findings), [""; 0]);
 }
 
-/// Returns the metrics and the details of a group with ten messages in flight.
-fn busy(checkpoint: f64, delivered: f64, parked: f64, waiting: f64, timeout: f64) -> [(&'static str, f64); 8] {
+/// Returns the metrics of a group with ten messages in flight.
+fn busy(checkpoint: f64, delivered: f64, parked: f64) -> [(&'static str, f64); 6] {
     [
         ("persistent_sub_checkpointed_event_number", checkpoint),
         ("persistent_sub_last_known_event_number", 500.0),
@@ -198,28 +196,20 @@ fn busy(checkpoint: f64, delivered: f64, parked: f64, waiting: f64, timeout: f64
         ("persistent_sub_in_flight_messages", 10.0),
         ("persistent_sub_connections", 1.0),
         ("persistent_sub_parked_messages", parked),
-        ("persistent_sub_waiting_messages", waiting),
-        ("persistent_sub_message_timeout_seconds", timeout),
     ]
 }
 
 #[test]
 fn replay_is_quiet() {
-    let replay = |minute: f64| busy(500.0, minute * 60.0, if minute < 1.0 { 5e3 } else { 0.0 }, 100.0, 30.0);
+    let replay = |minute: f64| busy(500.0, minute * 60.0, if minute < 1.0 { 5e3 } else { 0.0 });
     assert_eq!(play(&mut subscription_detector(), 0..60, replay), []);
-}
-
-#[test]
-fn long_job_opens_only_near_its_timeout() {
-    let findings = play(&mut subscription_detector(), 0..56, |_| busy(490.0, 500.0, 0.0, 0.0, 3_600.0));
-    assert_eq!(verdicts(&findings), ["3300 met"]);
 }
 
 #[test]
 fn checkpoint_over_parked_messages_closes_nothing() {
     let never_acknowledges = |minute: f64| {
         let parked = (minute / 5.5).floor() * 10.0;
-        busy(parked, minute * 20.0, parked, 100.0, 30.0)
+        busy(parked, minute * 20.0, parked)
     };
     let findings = play(&mut subscription_detector(), 0..60, never_acknowledges);
     assert_eq!(verdicts(&findings)[0], "660 met");
@@ -241,24 +231,6 @@ fn few_poison_messages_in_a_quiet_stream_are_no_stall() {
 }
 
 #[test]
-fn consumer_of_all_opens_only_if_its_retries_explain_the_deliveries() {
-    for (max_retries, opens) in [(10.0, false), (50.0, true)] {
-        let parking = |minute: f64| {
-            [
-                ("persistent_sub_checkpointed_event_commit_position", 1.0 + minute * 1e6),
-                ("persistent_sub_last_known_event_commit_position", 5e5 + minute * 1e6),
-                ("persistent_sub_items_processed", minute * 5_100.0),
-                ("persistent_sub_parked_messages", minute * 100.0),
-                ("persistent_sub_in_flight_messages", 10.0),
-                ("persistent_sub_connections", 1.0),
-                ("persistent_sub_max_retries", max_retries),
-            ]
-        };
-        assert_eq!(!play(&mut subscription_detector(), 0..30, parking).is_empty(), opens, "{max_retries}");
-    }
-}
-
-#[test]
 fn waiting_events_are_pending_sooner_without_a_consumer() {
     for (group, after_a_minute) in
         [(Group { end: 900.0, connections: 0.0, ..IDLE }, 1), (Group { end: 105.0, in_flight: 5.0, ..IDLE }, 0)]
@@ -269,19 +241,4 @@ fn waiting_events_are_pending_sooner_without_a_consumer() {
             assert_eq!(pending(&detector).len(), count, "{group:?} in {minutes:?}");
         }
     }
-}
-
-#[test]
-fn group_on_all_that_rejects_everything_opens_before_its_first_checkpoint() {
-    let opened = play(&mut subscription_detector(), 0..15, |minute| {
-        [
-            ("persistent_sub_checkpointed_event_commit_position", 0.0),
-            ("persistent_sub_last_known_event_commit_position", 20_000.0),
-            ("persistent_sub_items_processed", minute * 5_000.0),
-            ("persistent_sub_in_flight_messages", 5.0),
-            ("persistent_sub_connections", 1.0),
-            ("persistent_sub_message_timeout_seconds", 30.0),
-        ]
-    });
-    assert!(opened.iter().any(|finding| cause(finding).ends_with("so the server repeats them.")), "{opened:?}");
 }

@@ -14,7 +14,7 @@ use super::failure::{Failure, StoreFailure};
 use super::metric::{self, Metric, MetricStore};
 #[cfg(feature = "postgres")]
 use super::postgres;
-use crate::grpc::{Connection, Read, Record};
+use crate::grpc::{Connection, Read};
 
 /// A custom location of a checkpoint, such as Redis or a file.
 ///
@@ -167,11 +167,6 @@ impl InStream {
         position.map_err(|problem| {
             Failure::Checkpoint(StoreFailure::Rejected(format!("the last event of {stream} {problem}")))
         })
-    }
-
-    /// Returns the position in an event, if that is one of these checkpoints.
-    pub(super) fn position_in(&self, event: &Record) -> Option<u64> {
-        find(event.data.as_ref().filter(|_| event.stream == self.stream)?, &self.field).ok()?
     }
 }
 

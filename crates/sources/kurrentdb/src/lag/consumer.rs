@@ -128,6 +128,13 @@ impl Consumer {
         is_named(&self.stream) || self.selection.streams.iter().flatten().any(|one| is_named(one))
     }
 
+    /// Returns a hash of the settings that give its checkpoint a meaning.
+    pub(super) fn identity(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (&self.name, &self.stream).hash(&mut hasher);
+        hasher.finish()
+    }
+
     /// Returns the key of its saved scan. A scan is invalid after a change of these settings.
     pub(super) fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();

@@ -5,14 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::LagReading;
 use tidegate_detect::internal::{LagIncident, LagNote};
-use tidegate_event::{Name, text};
+use tidegate_event::Name;
 
 use super::failure::StoreFailure;
+use crate::list::join_names;
 
 /// The time for which an incident lasts after the last failure. In a crash loop, the store responds now and then.
 const LASTS: TimeDelta = TimeDelta::minutes(2);
-/// The most consumers that an alert names.
-const NAMED: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Dependency {
@@ -60,16 +59,15 @@ impl Incidents {
             };
             let incident = LagIncident {
                 id: format!("{noun} {name}@{}", since.timestamp()).into(),
-                text: format!("These consumers use the same {noun}: {}.", list(&readings)).into(),
+                text: format!(
+                    "These consumers use the same {noun}: {}.",
+                    join_names(readings.iter().map(|one| &one.name))
+                )
+                .into(),
             };
             for reading in readings {
                 reading.incident = Some(incident.clone());
             }
         }
     }
-}
-
-fn list(readings: &[&mut LagReading]) -> String {
-    let names = readings.iter().take(NAMED).map(|one| text::line(&one.name, 80)).collect::<Vec<_>>().join(", ");
-    if readings.len() > NAMED { format!("{names} and {} more", readings.len() - NAMED) } else { names }
 }

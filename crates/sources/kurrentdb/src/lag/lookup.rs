@@ -12,8 +12,6 @@ use crate::grpc::{Connection, Item, Position, Read, ReadError, Record};
 /// The most events before a checkpoint that are read, and the most bytes of their data.
 const EVENTS: u64 = 1_000;
 const BYTES: usize = 8 << 20;
-/// The data of a larger event is dropped, because it is no checkpoint.
-const CHECKPOINT_BYTES: usize = 512;
 /// The number of results that are kept for other consumers.
 const KEPT: usize = 16;
 
@@ -70,9 +68,7 @@ impl<'a> Lookup<'a> {
             let next = events.last().map_or(from, |(last, _)| last.saturating_sub(1));
             let position =
                 if consumer.reads_all() { event.position.commit } else { entry.map_or(next, |entry| entry.revision) };
-            bytes += event.data.as_ref().map_or(BYTES / 4, Bytes::len);
-            event.data =
-                event.data.filter(|data| data.len() <= CHECKPOINT_BYTES).map(|data| Bytes::copy_from_slice(&data));
+            bytes += event.data.take().as_ref().map_or(BYTES / 4, Bytes::len);
             events.push((position, event));
         }
         Ok(events.into())

@@ -15,7 +15,6 @@ use tokio::time::{Instant, sleep_until};
 
 use super::checkpoint::Store;
 use super::incidents::Incidents;
-use super::links::Linking;
 use super::lookup::Lookup;
 use super::scan::Scanner;
 use super::search::Search;
@@ -28,6 +27,7 @@ use crate::grpc::CONCURRENCY;
 use crate::latest::Latest;
 use crate::list::Origin;
 use crate::node::Node;
+use crate::projections::links::Linking;
 use crate::source::Inner;
 
 /// The interval of `tidegate health`, which needs a few rounds to find a trend.
@@ -62,8 +62,7 @@ impl LagPoller {
         inner.lag.names().next()?;
         let now = Instant::now();
         let mut saved: BTreeMap<u64, Search> = serde_json::from_str(saved).unwrap_or_default();
-        let watch =
-            |(consumer, _): &(Consumer, Store)| Watched::new(saved.remove(&consumer.fingerprint()).unwrap_or_default());
+        let watch = |(consumer, _): &(Consumer, Store)| Watched::new(Search::restore(consumer, &mut saved));
         let usual = inner.gossip.intervals.real(METRICS_INTERVAL);
         let interval = match &inner.metrics {
             Some(metrics) if metrics.is_short_run => SHORT_INTERVAL,
@@ -89,7 +88,7 @@ impl LagPoller {
     /// Returns the searches as one line.
     pub(crate) fn saved(&self) -> String {
         let all = self.inner.lag.consumers.iter().zip(&self.consumers);
-        let scans = all.map(|((consumer, store), one)| (consumer.fingerprint(), one.search.to_saved(consumer, store)));
+        let scans = all.map(|((consumer, store), one)| (consumer.fingerprint(), one.to_saved(consumer, store)));
         let scans: BTreeMap<_, _> = scans.collect();
         serde_json::to_string(&scans).unwrap_or_default()
     }
@@ -129,9 +128,8 @@ impl LagPoller {
             reads.push(watched.read_checkpoint(consumer, store, fetched.remove(&index), &session));
         }
         stream::iter(reads).buffer_unordered(CONCURRENCY).count().await;
-        let mut lookup = Lookup::new(&session.main);
-        self.review_types(&mut lookup).await;
         self.search(&session).await;
+        let mut lookup = Lookup::new(&session.main);
         let is_short = inspection.is_some() || inner.metrics.as_ref().is_some_and(|metrics| metrics.is_short_run);
         self.check_prefixes(&mut lookup, if is_short { usize::MAX } else { PREFIX_CHECKS }).await;
         self.assess();
@@ -143,28 +141,14 @@ impl LagPoller {
         self.selector.close(&session, &self.latest);
     }
 
-    /// Returns the time between two rounds by the cluster's clock.
-    fn step(&self) -> Duration {
-        self.interval.mul_f64(self.inner.gossip.intervals.pace)
-    }
-
-    async fn review_types(&mut self, lookup: &mut Lookup<'_>) {
-        let (settings, step, until) = (&*self.inner.lag, self.step(), Instant::now() + REVIEW_TIME);
-        for (watched, consumer) in self.consumers.iter_mut().zip(&settings.consumers) {
-            if Instant::now() < until {
-                watched.review_types(consumer, settings, lookup, step).await;
-            }
-        }
-    }
-
     async fn search(&mut self, session: &Session<'_>) {
         let settings = &*self.inner.lag;
         let (mut of_all, mut searches) = (Vec::new(), Vec::new());
         for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&settings.consumers) {
-            match watched.job(consumer) {
-                Some(job) if consumer.reads_all() => of_all.push(job),
-                Some(job) => searches.push(super::stream::search(job, settings, session)),
-                None => {}
+            if consumer.reads_all() {
+                of_all.extend(watched.jobs(consumer));
+            } else {
+                searches.extend(watched.jobs(consumer).map(|job| super::stream::search(job, settings, session)));
             }
         }
         stream::iter(searches).buffer_unordered(CONCURRENCY).count().await;
@@ -181,11 +165,10 @@ impl LagPoller {
     }
 
     fn assess(&mut self) {
-        let step = self.step();
         for (watched, (consumer, _)) in self.consumers.iter_mut().zip(&self.inner.lag.consumers) {
             let before = if self.inner.metrics.is_some() { watched.search.linking } else { Linking::Works };
             watched.search.linking = self.latest.lock().links.state(&consumer.stream, before);
-            watched.assess(consumer, &self.inner, self.started, step);
+            watched.assess(consumer, &self.inner, self.started);
         }
     }
 

@@ -9,10 +9,10 @@ use tidegate_source::Inspection;
 
 use super::Consumer;
 use super::failure::{Failure, StoreFailure, grant};
-use super::links::projection_of;
 use super::lookup::Lookup;
 use super::search::address;
 use super::watched::Watched;
+use crate::projections::links::projection_of;
 use crate::source::Inner;
 
 /// Describes the consumers that cannot be read. All denied streams share one command.
@@ -64,8 +64,7 @@ pub(super) async fn describe(
         Lag::Unreadable | Lag::Outage => return,
         _ => {}
     }
-    let waiting = watched.search.found.as_ref().or(watched.search.skipped.as_ref());
-    let next = match waiting {
+    let next = match &watched.search.found {
         Some(event) => format!("next event {} ({})", event.address, event.event_type),
         None => "no waiting event found".to_owned(),
     };
@@ -89,7 +88,9 @@ pub(super) async fn describe(
     ));
 
     let mut events: Vec<_> = last.iter().map(|(_, event)| (&*event.stream, &*event.event_type)).collect();
-    events.extend(waiting.and_then(|event| Some((event.address.split_once('@')?.1, &*event.event_type))));
+    events.extend(
+        watched.search.found.as_ref().and_then(|event| Some((event.address.split_once('@')?.1, &*event.event_type))),
+    );
     if selection.unmatched(&events).is_empty() {
         return;
     }

@@ -1,6 +1,6 @@
 //! The search for the oldest event that waits for a consumer.
 
-use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,8 @@ use tidegate_event::{Name, text};
 use super::Consumer;
 use super::checkpoint::Store;
 use super::failure::Failure;
-use super::links::Linking;
-use super::types::Types;
 use crate::grpc::{Position, Record};
+use crate::projections::links::Linking;
 
 /// The searched range after a checkpoint. In a stream other than `$all`, positions are revisions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,17 +26,18 @@ pub(super) struct Search {
     #[serde(skip)]
     positions: Vec<u64>,
     pub(super) found: Option<Waiting>,
-    /// The oldest waiting event, if its type seems to be ignored. The search then continues for other types.
+    /// An event that an earlier version has searched past. Its saved range is invalid.
+    #[serde(skip_serializing)]
+    skipped: Option<Waiting>,
+    /// The [identity](Consumer::identity) of the consumer.
+    owner: u64,
+    /// In the saved form, the search since the first failed read of the checkpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) skipped: Option<Waiting>,
-    #[serde(skip_serializing_if = "Types::is_empty")]
-    pub(super) types: Types,
+    pub(super) since_failure: Option<Box<Search>>,
     /// Whether the store has ever returned a position.
     pub(super) has_saved: bool,
     /// Whether any event has matched the consumer's prefixes.
     pub(super) has_matched: bool,
-    /// The seconds for which the store has been unavailable, up to `max_lag`.
-    pub(super) unavailable_for: u64,
     pub(super) linking: Linking,
     /// Whether a checkpoint was valid once. An invalid one is then due to the database, not to the settings.
     pub(super) was_valid: bool,
@@ -79,23 +79,30 @@ pub(super) struct Job<'a> {
 }
 
 impl Search {
+    /// Takes the search of a consumer from the `saved` ones. After a change of its settings, only the checkpoint is valid.
+    pub(super) fn restore(consumer: &Consumer, saved: &mut BTreeMap<u64, Self>) -> Self {
+        let owner = consumer.identity();
+        let same = saved.remove(&consumer.fingerprint());
+        let is_edited = same.is_none();
+        let mut search = same.or_else(|| saved.values().find(|one| one.owner == owner).cloned()).unwrap_or_default();
+        if search.skipped.take().is_some() || is_edited {
+            search.restart();
+        }
+        if is_edited {
+            search.has_matched = false;
+            search.since_failure.iter_mut().for_each(|search| search.restart());
+        }
+        Self { owner, ..search }
+    }
+
     /// Sets the checkpoint, and keeps the searched range if that is still valid.
     pub(super) fn move_to(&mut self, checkpoint: Option<u64>) {
         if checkpoint == self.checkpoint {
             return;
         }
-        for event in
-            self.found.iter().chain(&self.skipped).filter(|event| !self.is_assumed && !event.event_type.is_empty())
-        {
-            match checkpoint.cmp(&Some(event.position)) {
-                Ordering::Equal => self.types.add_stop(&event.event_type),
-                Ordering::Greater => self.types.add_pass(&event.event_type),
-                Ordering::Less => {}
-            }
-        }
         let is_in_range = checkpoint > self.checkpoint && checkpoint < self.scanned.map(|scanned| scanned.commit);
         self.checkpoint = checkpoint;
-        if !is_in_range || self.skipped.is_some() || self.positions.len() != self.events as usize {
+        if !is_in_range || self.positions.len() != self.events as usize {
             return self.restart();
         }
         for _ in self.positions.extract_if(.., |position| Some(*position) <= checkpoint) {
@@ -106,11 +113,6 @@ impl Search {
 
     pub(super) fn restart(&mut self) {
         self.scanned = self.checkpoint.map(Position::at);
-        self.skipped = None;
-        self.clear_events();
-    }
-
-    fn clear_events(&mut self) {
         self.events = 0;
         self.positions.clear();
         self.found = None;
@@ -122,18 +124,10 @@ impl Search {
         self.restart();
     }
 
-    /// Continues after the waiting event, if its type seems to be ignored.
-    pub(super) fn skip_ignored(&mut self) {
-        if let Some(event) = self.found.take_if(|event| self.types.is_ignored(&event.event_type)) {
-            self.skipped.get_or_insert(event);
-            self.clear_events();
-        }
-    }
-
     /// Returns the part that must survive a restart. A checkpoint in a stream can be read again, which saves a write in each round.
     pub(super) fn to_saved(&self, consumer: &Consumer, store: &Store) -> Self {
         let mut saved = self.clone();
-        let has_result = (consumer.reads_all() && self.has_advanced()) || self.is_assumed || self.skipped.is_some();
+        let has_result = (consumer.reads_all() && self.has_advanced()) || self.is_assumed;
         if matches!(store, Store::Stream(_)) && !has_result {
             saved.forget_checkpoint();
         }
@@ -172,9 +166,6 @@ impl Search {
             return;
         }
         self.scanned = Some(position);
-        if self.skipped.is_some() && self.types.is_ignored(&event.event_type) {
-            return;
-        }
         self.events += 1;
         self.positions.push(position.commit);
         // The consumer may have handled the earlier events without saving a checkpoint.

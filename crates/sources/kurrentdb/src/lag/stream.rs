@@ -32,8 +32,7 @@ fn is_before_range(job: &Job<'_>, result: &Result<End, Failure>) -> bool {
 }
 
 async fn read(job: &mut Job<'_>, settings: &LagSettings, connection: &Connection) -> Result<End, Failure> {
-    let skips_types = job.consumer.selection.types.is_some() || job.search.skipped.is_some();
-    let first = if skips_types { FILTERED_PAGE } else { 1 };
+    let first = if job.consumer.selection.types.is_some() { FILTERED_PAGE } else { 1 };
     let mut page = 0;
     loop {
         // Usually the first event is the result. Larger pages pass long runs of deleted events.

@@ -1,37 +1,45 @@
-//! Reads the details of a subscription whose checkpoint does not advance. They show whether that is a problem.
-//!
-//! Without the details, the detector assumes the server's default message timeout of 30 s.
+//! Reads the details of a group.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tidegate_detect::internal::{MAX_RETRIES, MESSAGE_TIMEOUT, RETRY_MESSAGES, WAITING_MESSAGES};
-use tidegate_event::Sample;
+use serde_json::Value;
+use tidegate_detect::internal::GroupDetails;
 
-use super::{NAMES, SUBSCRIPTIONS};
-use crate::list::{Key, Origin};
+use super::SUBSCRIPTIONS;
+use crate::list::Key;
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 
-/// The characters that are encoded in a segment of a path.
-pub(super) const SEGMENT: &AsciiSet =
-    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'$');
+/// The characters that are encoded in a segment of a path, as in the server's own links.
+pub(super) const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// Returns the samples of a subscription's details; `None` if they cannot be read.
-pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Option<Vec<Sample>> {
+/// Returns the details of a group; `None` if they cannot be read.
+pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, leader_since: i64) -> Option<GroupDetails> {
     let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, SEGMENT));
     let path = format!("{}/{stream}/{group}/info", SUBSCRIPTIONS.path);
-    let details = client.get_json(node, &Endpoint { path: &path, ..SUBSCRIPTIONS }).await.ok()?;
-    let retries = details["retryBufferCount"].as_f64()?;
-    // A group that is not live has further events to read.
-    let unread = f64::from(u8::from(details["status"] != "Live"));
-    let values = [
-        (WAITING_MESSAGES, details["readBufferCount"].as_f64()? + retries + unread),
-        (RETRY_MESSAGES, retries),
-        (MESSAGE_TIMEOUT, details["config"]["messageTimeoutMilliseconds"].as_f64()? / 1_000.0),
-    ];
-    let max_retries = details["config"]["maxRetryCount"].as_f64().map(|count| (MAX_RETRIES, count));
-    values
-        .into_iter()
-        .chain(max_retries)
-        .map(|(name, value)| origin.gauge(name, &NAMES.labels_of(key), value))
-        .collect()
+    read(&client.get_json(node, &Endpoint { path: &path, ..SUBSCRIPTIONS }).await.ok()?, leader_since)
+}
+
+fn read(details: &Value, leader_since: i64) -> Option<GroupDetails> {
+    let count = |value: &Value| Some(value.as_i64()?.try_into().unwrap_or_default());
+    let config = &details["config"];
+    Some(GroupDetails {
+        leader_since,
+        is_live: details["status"].as_str()? == "Live",
+        buffered: count(&details["readBufferCount"])?,
+        retries: count(&details["retryBufferCount"])?,
+        in_flight: count(&details["outstandingMessagesCount"])?,
+        parked: count(&details["parkedMessageCount"]).unwrap_or_default(),
+        delivered: count(&details["totalItemsProcessed"])?,
+        checkpoint: position(&details["lastCheckpointedEventPosition"]),
+        last_event: position(&details["lastKnownEventPosition"]),
+        timeout: config["messageTimeoutMilliseconds"].as_i64()?,
+        max_retries: count(&config["maxRetryCount"])?,
+        min_checkpoint: count(&config["minCheckPointCount"])?,
+    })
+}
+
+/// Reads an event number, or the commit position in `C:107779/P:107779`.
+fn position(value: &Value) -> Option<u64> {
+    let text = value.as_str()?;
+    text.strip_prefix("C:").unwrap_or(text).split('/').next()?.parse().ok()
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use http::StatusCode;
-use percent_encoding::utf8_percent_encode;
+use percent_encoding::{AsciiSet, utf8_percent_encode};
 use serde::Deserialize;
 use tidegate_event::text;
 
@@ -15,6 +15,8 @@ use crate::list::Key;
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 
+/// The characters that are encoded in the name of a stream.
+const NAME: &AsciiSet = &SEGMENT.remove(b'$');
 const MESSAGES: usize = 20;
 const REJECTED: &str = "Client explicitly NAK'ed message.";
 const EXHAUSTED: &str = "Reached retry count";
@@ -40,7 +42,7 @@ struct Link {
 
 /// Returns the sentences for the alert; `None` if the messages cannot be read.
 pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node) -> Option<String> {
-    let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, SEGMENT).to_string());
+    let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, NAME).to_string());
     for count in [MESSAGES, 1] {
         let path = format!("/subscriptions/viewparkedmessages/{stream}/{group}/head/backward/{count}?embed=body");
         let endpoint = Endpoint {

@@ -8,7 +8,7 @@ use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_testkit::ManualClock;
 use tidegate_testkit::server::{Server, text};
 
-use super::scene::{SYSTEM, Scene, listed, subscription};
+use super::scene::Scene;
 use super::{Intakes, json, seconds};
 
 /// Starts a node that responds to these paths.
@@ -146,35 +146,6 @@ async fn statistics_add_the_position_and_the_waiting_events() {
         Some(format!("{projection} {name} {}", sample.value()))
     };
     assert_eq!(found.iter().filter_map(line).collect::<Vec<_>>(), ["v1 position 12", "v1 pending_writes 9"]);
-}
-
-/// Returns the open issues after 12 minutes with 700 groups whose checkpoints are old. `waiting`: the messages in the details
-/// of each group, if they are readable.
-async fn idle_groups(waiting: impl Fn(&str) -> Option<u32>) -> Vec<String> {
-    let mut scene = Scene::start().await;
-    let groups: Vec<String> = (100..800).map(|number| format!("g{number}")).collect();
-    scene.set_lists(SYSTEM, &groups.iter().map(|group| listed(group)).collect::<Vec<_>>().join(","));
-    for (group, waiting) in groups.iter().filter_map(|group| Some((group, waiting(group)?))) {
-        let details = serde_json::json!({
-            "status": "Live", "readBufferCount": waiting, "retryBufferCount": 0, "config": { "messageTimeoutMilliseconds": 30_000 },
-        });
-        scene.pages.set(format!("/subscriptions/orders/{group}/info").leak(), json(details.to_string().into()));
-    }
-    let values = [
-        ("connections", 1),
-        ("items_processed", 3),
-        ("last_known_event_number", 1_102),
-        ("checkpointed_event_number", 999),
-    ];
-    let metrics: String = groups.iter().map(|group| subscription(group, &values)).collect();
-    scene.run(12, |_| metrics.clone()).await;
-    scene.texts()
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_old_checkpoint_is_a_stall_only_if_the_details_confirm_it() {
-    let texts = idle_groups(|group| (group != "g100").then_some(u32::from(group == "g799"))).await;
-    assert!(matches!(&texts[..], [only] if only.contains("g799")), "{texts:?}");
 }
 
 #[tokio::test(start_paused = true)]

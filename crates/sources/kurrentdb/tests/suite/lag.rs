@@ -19,6 +19,7 @@ use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::server::{Server, text};
 
 const UNMATCHED: &str = "no event is known to match its prefixes";
+const PACE: f64 = 30.0;
 
 struct Setup {
     cluster: Cluster,
@@ -27,12 +28,12 @@ struct Setup {
     cursor: Option<Cursor>,
     /// The last round, by name.
     readings: Vec<LagReading>,
-    _nodes: (Nodes, tempfile::NamedTempFile),
+    nodes: (Nodes, tempfile::NamedTempFile),
 }
 
 impl Setup {
     async fn new(consumers: impl IntoIterator<Item = Consumer>, fill: impl FnOnce(&mut Streams)) -> Self {
-        Self::with_pace(30.0, consumers, fill).await
+        Self::with_pace(PACE, consumers, fill).await
     }
 
     async fn with_pace(
@@ -46,18 +47,21 @@ impl Setup {
         let nodes = cluster.serve_tls().unwrap();
         let ca = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&ca, nodes.ca_pem()).unwrap();
-        let password = tidegate_base::Secret::literal("changeit");
-        let builder = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_ca_file(ca.path());
-        let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(pace);
-        let source = consumers.into_iter().fold(builder, KurrentDbBuilder::with_consumer).build().unwrap();
+        let source = source(&nodes, &ca, pace, consumers);
         Self {
             cluster,
             intakes: source.open(None).await.unwrap(),
             source,
             cursor: None,
             readings: Vec::new(),
-            _nodes: (nodes, ca),
+            nodes: (nodes, ca),
         }
+    }
+
+    /// Continues from the cursor with other settings.
+    async fn edit(&mut self, consumers: impl IntoIterator<Item = Consumer>) {
+        self.source = source(&self.nodes.0, &self.nodes.1, PACE, consumers);
+        self.intakes = self.source.open(self.cursor.clone()).await.unwrap();
     }
 
     /// Returns the waiting event of each consumer, or else its state, by name.
@@ -74,9 +78,8 @@ impl Setup {
             }
         }
         self.readings = lags.into_values().collect();
-        let describe = |reading: &LagReading| match (&reading.lag, &reading.note) {
-            (Lag::Behind { event, .. }, Some(LagNote::Ignored(_))) => format!("ignores {event}"),
-            (Lag::Behind { event, .. }, _) => event.to_string(),
+        let describe = |reading: &LagReading| match &reading.lag {
+            Lag::Behind { event, .. } => event.to_string(),
             _ => reading.to_string(),
         };
         self.readings.iter().map(describe).collect()
@@ -90,6 +93,18 @@ impl Setup {
         }
         assert_eq!(self.round().await, expected);
     }
+}
+
+fn source(
+    nodes: &Nodes,
+    ca: &tempfile::NamedTempFile,
+    pace: f64,
+    consumers: impl IntoIterator<Item = Consumer>,
+) -> KurrentDb {
+    let password = tidegate_base::Secret::literal("changeit");
+    let builder = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_ca_file(ca.path());
+    let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(pace);
+    consumers.into_iter().fold(builder, KurrentDbBuilder::with_consumer).build().unwrap()
 }
 
 fn consumer(name: &str, stream: &str) -> Consumer {

@@ -7,6 +7,7 @@ mod connectors;
 mod deletion;
 mod failures;
 mod gossip_polling;
+mod groups;
 mod lag;
 mod membership;
 mod metrics;

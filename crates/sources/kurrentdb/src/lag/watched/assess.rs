@@ -10,25 +10,18 @@ use tokio::time::Instant;
 use super::Watched;
 use crate::grpc::ReadError;
 use crate::lag::Consumer;
-use crate::lag::failure::{Failure, StoreFailure};
-use crate::lag::links::{Linking, projection_of};
+use crate::lag::failure::Failure;
 use crate::lag::search::{End, Search, Waiting};
 use crate::lag::trend::{Point, Trend};
+use crate::projections::links::{Linking, projection_of};
 use crate::source::Inner;
 
 /// The longest error of a store in an alert.
 const REASON_LENGTH: usize = 300;
 
 impl Watched {
-    /// Sets the lag and its note. `started`: the start of the source. `step`: the time between two rounds.
-    pub(in crate::lag) fn assess(&mut self, consumer: &Consumer, inner: &Inner, started: Instant, step: Duration) {
-        let longer = (self.search.unavailable_for + step.as_secs().max(1)).min(consumer.max_lag.as_secs());
-        self.search.unavailable_for = match self.stale {
-            Some(StoreFailure::Unavailable(_)) => longer,
-            // In a crash loop, the process responds now and then, but without a position.
-            Some(_) => self.search.unavailable_for,
-            None => 0,
-        };
+    /// Sets the lag and its note. `started`: the start of the source.
+    pub(in crate::lag) fn assess(&mut self, consumer: &Consumer, inner: &Inner, started: Instant) {
         self.note = None;
         self.lag = match self.result {
             Ok(end) => self.measure(end, consumer, inner, started),
@@ -52,11 +45,9 @@ impl Watched {
 
     /// Returns the note that matters most. The present one is from the search.
     fn main_note(&self, consumer: &Consumer) -> Option<LagNote> {
-        let Search { has_saved, was_valid, has_matched, linking, unavailable_for, .. } = self.search;
-        let is_ignoring =
-            matches!(self.note, Some(LagNote::Ignored(_))) && unavailable_for < consumer.max_lag.as_secs();
+        let Search { has_saved, was_valid, has_matched, linking, .. } = self.search;
         let is_idle = self.lag == Lag::None;
-        let stopped = projection_of(&consumer.stream).filter(|_| linking != Linking::Works && (is_idle || is_ignoring));
+        let stopped = projection_of(&consumer.stream).filter(|_| linking != Linking::Works && is_idle);
         if let Some(projection) = stopped {
             return Some(LagNote::Unlinked {
                 projection: projection.into(),
@@ -65,7 +56,10 @@ impl Watched {
         }
         let reason = self.stale.as_ref().map(|failure| text::line(&failure.to_string(), REASON_LENGTH).into());
         match (reason, has_saved || was_valid) {
-            (Some(reason), true) if !is_ignoring => Some(LagNote::Unreadable(reason)),
+            (Some(reason), true) => {
+                let has_new_events = self.since_failure.as_ref().is_some_and(|search| search.events > 0);
+                Some(LagNote::Unreadable { reason, has_new_events })
+            }
             (Some(reason), false) => Some(LagNote::Unsaved(reason)),
             (None, false) if !is_idle => Some(LagNote::Unsaved("the consumer has saved no position".into())),
             _ if is_idle && !has_matched && consumer.selection.has_prefixes() => Some(LagNote::Unmatched),
@@ -76,24 +70,18 @@ impl Watched {
     fn measure(&mut self, end: End, consumer: &Consumer, inner: &Inner, started: Instant) -> Lag {
         self.search.was_valid |= self.search.checkpoint > Some(0) && !self.search.is_assumed;
         let (now, max_lag) = (seconds_since(started, inner), consumer.max_lag.as_secs_f64());
-        let Search { checkpoint, scanned, ref found, ref skipped, .. } = self.search;
+        let Search { checkpoint, scanned, ref found, .. } = self.search;
         let scanned = scanned.map(|scanned| scanned.commit);
-        let oldest = skipped.as_ref().or(found.as_ref());
         if let Some(position) = end.position {
-            self.history.add_end(now, position, oldest.map_or(scanned, |event| event.position.checked_sub(1)));
+            self.history.add_end(now, position, found.as_ref().map_or(scanned, |event| event.position.checked_sub(1)));
         }
         let from_checkpoint = |position: u64| position.saturating_sub(checkpoint.unwrap_or_default());
         let backlog = end.position.map(from_checkpoint);
         if end.is_exceeded {
             return Lag::Ahead { checkpoint: checkpoint.unwrap_or_default(), end: end.position.unwrap_or_default() };
         }
-        let is_at_end = end.position.is_some() && scanned >= end.position;
-        if is_at_end || found.is_some() {
-            self.completed_at = Instant::now();
-        }
-        // An event of a handled type gets its own `max_lag`, even if ignored ones have waited longer.
-        let Some(event) = found.as_ref().or(oldest) else {
-            if is_at_end {
+        let Some(event) = found else {
+            if end.position.is_some() && scanned >= end.position {
                 self.trend = Trend::default();
                 return Lag::None;
             }
@@ -101,11 +89,8 @@ impl Watched {
             return Lag::Scanning { percent: percent.try_into().unwrap_or_default() };
         };
         let lag = self.age(event, end, consumer, inner, now);
-        let mut gain = self.trend.add(Point { at: now, checkpoint, lag, backlog }, max_lag, consumer.reads_all());
-        if found.is_none() && seconds_since(self.completed_at, inner) <= max_lag {
-            self.note = Some(LagNote::Ignored(event.event_type.clone()));
-            gain = None;
-        } else if gain.is_some_and(|gain| gain.done_in.is_none()) {
+        let gain = self.trend.add(Point { at: now, checkpoint, lag, backlog }, max_lag, consumer.reads_all());
+        if gain.is_some_and(|gain| gain.done_in.is_none()) {
             self.note = Some(LagNote::CatchingUp);
         }
         Lag::Behind {

@@ -1,4 +1,4 @@
-//! Consumers whose store fails, that ignore events, or whose settings are wrong.
+//! Consumers whose store fails, or whose settings are wrong.
 
 use std::sync::{Arc, Mutex};
 
@@ -21,7 +21,9 @@ async fn last_known_checkpoint_outlasts_its_store_and_a_restart() {
     setup.expect(&["2@order-1"; 2]).await;
     let [a, b] = &*setup.readings else { panic!("two readings") };
     assert!(
-        matches!(a.note, Some(LagNote::Unreadable(_))) && a.incident.is_some() && a.incident == b.incident,
+        matches!(a.note, Some(LagNote::Unreadable { has_new_events: true, .. }))
+            && a.incident.is_some()
+            && a.incident == b.incident,
         "{a:?}"
     );
     *status.lock().unwrap() = 401;
@@ -29,27 +31,37 @@ async fn last_known_checkpoint_outlasts_its_store_and_a_restart() {
 }
 
 #[tokio::test]
-async fn only_types_that_were_passed_and_never_handled_are_ignored() {
-    for later in ["Placed", "Unknown"] {
-        let consumers = [("a", "$all"), ("b", "shop"), ("c", "$all")];
-        let consumers = consumers.map(|(name, stream)| consumer(name, stream).with_max_lag(Duration::from_secs(30)));
-        let mut setup = Setup::new(consumers, |streams| {
-            let login = streams.append("shop", "LoggedIn", "SECRET");
-            streams.save_checkpoint("c", Some(login));
-            let order = streams.append("shop", "Placed", "SECRET");
-            for (name, position) in [("a", order), ("b", 1), ("c", order)] {
-                streams.save_checkpoint(name, Some(position));
-            }
-            streams.append("shop", "LoggedIn", "SECRET");
-            streams.append("shop", "LoggedIn", "SECRET");
-        })
-        .await;
-        let lull = ["ignores 2@shop", "ignores 2@shop", "2@shop"];
-        setup.expect(&lull).await;
-        setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
-        assert_eq!(setup.round().await, lull);
-        setup.cluster.streams(|streams| streams.append("shop", later, "SECRET"));
-        setup.expect(&["4@shop", "4@shop", "2@shop"]).await;
+async fn only_a_selected_event_after_the_first_failed_read_is_new_also_after_an_edit() {
+    for stream in ["$all", "shop"] {
+        let status = Arc::new(Mutex::new(200));
+        let served = Arc::clone(&status);
+        let position = Arc::new(AtomicU64::new(0));
+        let exported = Arc::clone(&position);
+        let body = move || format!("position {}\n", exported.load(Ordering::Relaxed));
+        let metrics = Server::start(move |_| text(*served.lock().unwrap(), body())).await;
+        let metric = Checkpoint::metric(tidegate_base::Secret::literal(metrics.url()), "position", Labels::default());
+        let consumer = |types: &[&str]| Consumer::new("a", stream, metric.clone()).with_type_prefixes(types.to_vec());
+        let fill = |streams: &mut Streams| {
+            let appended = [(); 3].map(|()| streams.append("shop", "Placed", ""));
+            position.store(if stream == "$all" { appended[1] } else { 1 }, Ordering::Relaxed);
+        };
+        let mut setup = Setup::new([consumer(&["Placed"])], fill).await;
+        setup.expect(&["2@shop"]).await;
+        *status.lock().unwrap() = 503;
+        while setup.readings[0].note.is_none() {
+            setup.round().await;
+        }
+        setup.cluster.streams(|streams| streams.append("shop", "LoggedIn", ""));
+        for (types, has_new_events) in [(&["Placed"][..], false), (&["Placed", "LoggedIn"], true)] {
+            setup.edit([consumer(types)]).await;
+            setup.expect(&["2@shop"]).await;
+            let LagReading { note, event_type, .. } = &setup.readings[0];
+            assert!(
+                matches!(note, Some(LagNote::Unreadable { has_new_events: new, .. }) if *new == has_new_events),
+                "{note:?}"
+            );
+            assert_eq!(event_type.as_deref(), Some("Placed"));
+        }
     }
 }
 

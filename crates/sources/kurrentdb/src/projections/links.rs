@@ -38,7 +38,7 @@ struct Projection {
 
 /// The state of the projection that writes a stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(super) enum Linking {
+pub(crate) enum Linking {
     #[default]
     Works,
     Stopped,
@@ -46,7 +46,7 @@ pub(super) enum Linking {
     MissesWrites,
 }
 
-pub(super) fn projection_of(stream: &str) -> Option<&'static str> {
+pub(crate) fn projection_of(stream: &str) -> Option<&'static str> {
     PROJECTIONS.into_iter().find(|(prefix, _)| stream.starts_with(prefix)).map(|(_, name)| name)
 }
 
@@ -85,7 +85,7 @@ impl Links {
     }
 
     /// Returns the state for a stream. `before` may be from before a restart, and stays until a scrape contradicts it.
-    pub(super) fn state(&self, stream: &str, before: Linking) -> Linking {
+    pub(crate) fn state(&self, stream: &str, before: Linking) -> Linking {
         let Some(projection) = projection_of(stream).and_then(|name| self.projections.get(name)) else { return before };
         let may_hang = projection.position.is_some() && !projection.has_advanced;
         match (projection.is_running, projection.missed, before) {

@@ -1,0 +1,212 @@
+//! The rule on the details of a group: messages are unfinished, and none finishes.
+
+use tidegate_event::Labels;
+use tidegate_event::internal::saved;
+
+use super::*;
+use crate::consumer_reading::GroupDetails;
+
+const LIVE: GroupDetails = GroupDetails {
+    leader_since: 0,
+    is_live: true,
+    buffered: 0,
+    retries: 0,
+    in_flight: 0,
+    parked: 0,
+    delivered: 100,
+    checkpoint: Some(100),
+    last_event: Some(100),
+    timeout: 30_000,
+    max_retries: 10,
+    min_checkpoint: 10,
+};
+const BEHIND: GroupDetails =
+    GroupDetails { is_live: false, buffered: 500, in_flight: 10, last_event: Some(900), ..LIVE };
+
+/// Observes a round every 15 s. `group` returns the state in a round, and `payloads` the samples that follow its metrics.
+fn run_with(
+    detector: &mut Stalled,
+    rounds: std::ops::Range<u32>,
+    group: impl Fn(u64) -> GroupDetails,
+    payloads: impl Fn(u64, GroupDetails, DateTime<Utc>) -> Vec<Sample>,
+) -> Vec<Finding> {
+    let labels: Labels = [("event_stream_id", "$ce-order"), ("group_name", "billing")].into_iter().collect();
+    let mut findings = Vec::new();
+    for round in rounds {
+        let (group, at) = (group(round.into()), at(i64::from(round) * 15));
+        let metrics = [
+            ("items_processed", group.delivered),
+            ("in_flight_messages", group.in_flight),
+            ("parked_messages", group.parked),
+            ("checkpointed_event_number", group.checkpoint.unwrap_or_default()),
+            ("last_known_event_number", group.last_event.unwrap_or_default()),
+            ("connections", 1),
+        ];
+        let metric =
+            |(name, value)| Sample::new(format!("kurrentdb.persistent_sub_{name}"), node("a"), value as f64, "1", at);
+        for sample in
+            metrics.map(|one| metric(one).expect("finite")).into_iter().chain(payloads(round.into(), group, at))
+        {
+            detector.receive(&sample.with_labels(labels.clone()).into(), &mut findings);
+        }
+    }
+    findings
+}
+
+fn carrying(details: Details, at: DateTime<Utc>) -> Sample {
+    Sample::carrying(Details::METRIC, node("a"), details, at)
+}
+
+fn run(detector: &mut Stalled, rounds: std::ops::Range<u32>, group: impl Fn(u64) -> GroupDetails) -> Vec<Finding> {
+    run_with(detector, rounds, group, |_, group, at| vec![carrying(Details::Read(group), at)])
+}
+
+fn throwing(round: u64) -> GroupDetails {
+    GroupDetails { delivered: 100 + round * 150, ..BEHIND }
+}
+
+fn has_closed(findings: &[Finding]) -> bool {
+    findings.iter().any(|finding| matches!(finding.condition, Condition::Cleared { .. }))
+}
+
+#[test]
+fn consumer_that_finishes_nothing_opens_after_ten_minutes() {
+    type Script = fn(u64) -> GroupDetails;
+    let cases: [(&str, Script, &str); 6] = [
+        ("its handler throws", throwing, "does not acknowledge messages"),
+        (
+            "it throws at the only event",
+            |round| GroupDetails { in_flight: 1, delivered: 100 + round, last_event: Some(101), ..LIVE },
+            "does not acknowledge messages",
+        ),
+        (
+            "it parks each message",
+            |round| {
+                let done = 100 + round * 20;
+                GroupDetails { parked: round * 20, delivered: done, checkpoint: Some(done), ..BEHIND }
+            },
+            "repeats or parks them",
+        ),
+        (
+            "it gets nothing",
+            |_| GroupDetails { in_flight: 0, ..BEHIND },
+            "Its checkpoint is at 100, the last event at 900.",
+        ),
+        ("it hangs", |_| BEHIND, "has received messages, but does not acknowledge them"),
+        (
+            "a filter moves its checkpoint",
+            |round| GroupDetails { checkpoint: Some(900 + round), ..BEHIND },
+            "although at least 510 messages are unfinished",
+        ),
+    ];
+    for (name, group, words) in cases {
+        let findings = run(&mut subscription_detector(), 0..100, group);
+        assert_eq!(verdicts(&findings)[0], "615 met", "{name}");
+        assert!(cause(&findings[0]).contains(words) && !has_closed(&findings), "{name}: {findings:?}");
+    }
+}
+
+#[test]
+fn healthy_groups_are_quiet() {
+    type Script = fn(u64) -> GroupDetails;
+    let cases: [(&str, Script); 6] = [
+        ("a replay", |round| GroupDetails { retries: 900 - round, in_flight: 10, delivered: 100 + round, ..LIVE }),
+        ("an expired backlog", |_| GroupDetails { last_event: Some(900), ..LIVE }),
+        ("a steady flow without checkpoints", |round| GroupDetails {
+            in_flight: 3,
+            delivered: 100 + round,
+            last_event: Some(100 + round),
+            ..LIVE
+        }),
+        ("a full buffer before a rare checkpoint", |round| GroupDetails {
+            delivered: 100 + round * 20,
+            min_checkpoint: 5_000,
+            ..BEHIND
+        }),
+        ("a full buffer, and a few parked messages", |round| GroupDetails {
+            delivered: 100 + round * 900,
+            checkpoint: Some(100 + round * 890),
+            parked: round,
+            ..BEHIND
+        }),
+        ("a filter that finds nothing yet", |_| GroupDetails { is_live: false, ..LIVE }),
+    ];
+    for (name, group) in cases {
+        assert_eq!(run(&mut subscription_detector(), 0..240, group), [], "{name}");
+    }
+}
+
+#[test]
+fn checkpoint_is_progress_unless_the_retries_of_parked_messages_explain_the_deliveries() {
+    for (max_retries, opens) in [(10, false), (50, true)] {
+        let parking = |round| GroupDetails {
+            delivered: round * 5_100,
+            parked: round * 100,
+            checkpoint: Some(100 + round * 100),
+            max_retries,
+            ..BEHIND
+        };
+        assert_eq!(!run(&mut subscription_detector(), 0..60, parking).is_empty(), opens, "{max_retries}");
+    }
+}
+
+#[test]
+fn long_job_opens_at_its_timeout() {
+    let job = |_| GroupDetails { in_flight: 1, timeout: 3_600_000, ..LIVE };
+    assert_eq!(verdicts(&run(&mut subscription_detector(), 0..250, job)), ["3615 met"]);
+}
+
+#[test]
+fn reload_is_no_progress_and_an_acknowledgement_is() {
+    let mut detector = subscription_detector();
+    assert!(!run(&mut detector, 0..50, throwing).is_empty());
+    let reloaded =
+        |round: u64| GroupDetails { leader_since: 1, buffered: 20 * (round - 50).min(20), ..throwing(round - 50) };
+    assert!(!has_closed(&run(&mut detector, 50..80, reloaded)));
+    let working = |round| GroupDetails { buffered: 400 - round, ..reloaded(round) };
+    let findings = run(&mut detector, 80..86, working);
+    assert_eq!(cause(findings.last().expect("a close")), "The subscription makes progress again.");
+}
+
+#[test]
+fn group_without_current_details_is_undecided() {
+    let mut detector = subscription_detector();
+    let rarely = |round: u64, group, at| {
+        vec![carrying(if round.is_multiple_of(60) { Details::Read(group) } else { Details::Unread }, at)]
+    };
+    assert_eq!(verdicts(&run_with(&mut detector, 0..62, throwing, rarely)), ["915 met"]);
+    let idle = run_with(&mut detector, 62..119, |round| GroupDetails { in_flight: 0, ..throwing(round) }, rarely);
+    assert!(!has_closed(&idle), "{idle:?}");
+}
+
+#[test]
+fn restart_of_the_agent_keeps_the_time_without_progress() {
+    let (mut first, mut second) = (subscription_detector(), subscription_detector());
+    run(&mut first, 0..30, throwing);
+    second.restore_progress(&first.save_progress().expect("progress"), Duration::ZERO);
+    assert_eq!(verdicts(&run(&mut second, 30..50, throwing))[0], "615 met");
+}
+
+#[test]
+fn stopped_projection_opens_after_missed_writes_and_closes_only_when_it_runs() {
+    let stopped = |has_missed_writes| {
+        move |_, group, at| {
+            let groups = Some("These groups use the same projection: a, b.".into());
+            let unlinked = Unlinked { projection: "$by_category".into(), has_missed_writes, groups };
+            vec![carrying(Details::Read(group), at), Sample::carrying(Unlinked::METRIC, node("a"), unlinked, at)]
+        }
+    };
+    let mut detector = subscription_detector();
+    assert_eq!(run_with(&mut detector, 0..80, |_| LIVE, stopped(false)), []);
+    let opened = run_with(&mut detector, 80..130, |_| LIVE, stopped(true));
+    assert_eq!(verdicts(&opened), ["1815 met"]);
+    assert!(details(&opened[0]).summary.ends_with("gets no new events, because $by_category is not advancing"));
+    assert!(saved(&opened[0].key).incident.is_some());
+
+    let mut restarted = subscription_detector();
+    let issue = open_issue("subscription-stalled", opened[0].key.resource().clone(), details(&opened[0]).clone());
+    observe(&mut restarted, &issue.into());
+    assert!(!has_closed(&run_with(&mut restarted, 130..140, |_| LIVE, stopped(false))));
+    let findings = run(&mut restarted, 140..143, |_| LIVE);
+    assert_eq!(cause(findings.last().expect("a close")), "The system projection runs again.");
+}

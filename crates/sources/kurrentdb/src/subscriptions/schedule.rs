@@ -1,0 +1,126 @@
+//! Decides when the details of a group are read. A group needs no request while it is idle, or while its checkpoints show progress.
+
+use std::cmp::Reverse;
+
+use tidegate_detect::internal::{Checkpoints, Details, GroupDetails, SubscriptionReading};
+
+/// The most requests in a scrape, and the most for groups whose details were read a moment ago.
+pub(super) const MOST_REQUESTS: usize = 64;
+const MOST_REPEATED: usize = 16;
+/// The scrapes without a checkpoint after which a group needs details.
+const PATIENCE: u32 = 2;
+/// The scrapes between two requests for a group.
+const INTERVAL: u32 = 4;
+/// The failed requests in a row after which the details count as unavailable.
+const ATTEMPTS: u32 = 3;
+/// The most scrapes between two failed requests.
+const LONGEST_BACKOFF: u32 = 32;
+
+#[derive(Default)]
+pub(super) struct Schedule {
+    details: Option<GroupDetails>,
+    /// Whether the metrics have shown a change since then.
+    is_outdated: bool,
+    /// Whether the metrics suggest unfinished messages.
+    has_work: bool,
+    /// The scrapes since the last request, and since the last checkpoint that has shown progress.
+    age: u32,
+    stuck_for: u32,
+    failures: u32,
+    checkpoints: Checkpoints,
+}
+
+/// The reasons for a request, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    /// The last details had unfinished messages, and the next ones show whether there is progress.
+    Compare,
+    /// It has work, and no details since its last progress.
+    Suspect,
+    /// It seems idle, but has had no request yet.
+    First,
+    /// The metrics show no change, but they do not show everything.
+    Refresh,
+}
+
+impl Schedule {
+    /// Adds a scrape. `has_input`: events may wait, although none is in flight.
+    pub(super) fn add(&mut self, now: &SubscriptionReading, before: &SubscriptionReading, has_input: bool) {
+        self.age = self.age.saturating_add(1);
+        self.stuck_for = if self.checkpoints.add(now, before) { 0 } else { self.stuck_for.saturating_add(1) };
+        self.has_work = has_input || now.in_flight > Some(0.0) || now.is_abandoned();
+        let values = |it: &SubscriptionReading| (it.delivered, it.in_flight, it.parked, it.connections);
+        // A new event changes nothing for a group that already has unfinished messages.
+        let has_first_event = now.end() != before.end() && self.details.is_some_and(|last| last.unfinished() == 0);
+        self.is_outdated |= values(now) != values(before) || has_first_event;
+    }
+
+    /// Records the result of a request.
+    pub(super) fn record(&mut self, details: Option<GroupDetails>) {
+        self.age = 0;
+        if let Some(details) = details {
+            self.checkpoints.configure(&details);
+            (self.details, self.is_outdated, self.failures) = (Some(details), false, 0);
+        } else {
+            self.failures = self.failures.saturating_add(1);
+            self.details.take_if(|_| self.failures >= ATTEMPTS);
+        }
+    }
+
+    /// Returns the details if they are current.
+    pub(super) fn current(&self) -> Option<&GroupDetails> {
+        self.details.as_ref().filter(|_| !self.is_outdated)
+    }
+
+    /// Returns the result for the detectors; `None` if they need none in this scrape.
+    pub(super) fn result(&self) -> Option<Details> {
+        match self.current() {
+            Some(details) => Some(Details::Read(*details)),
+            None if self.has_failed() => Some(Details::Failed),
+            None => (self.failures > 0 || self.reason().is_some()).then_some(Details::Unread),
+        }
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.details.is_none() && self.failures > 0
+    }
+
+    /// Returns whether a request is due that can show a stall.
+    pub(super) fn is_overdue(&self) -> bool {
+        matches!(self.reason(), Some(Reason::Compare | Reason::Suspect))
+    }
+
+    fn reason(&self) -> Option<Reason> {
+        if self.failures > 0 {
+            let backoff = 2_u32.saturating_pow(self.failures - 1).min(LONGEST_BACKOFF);
+            return (self.age >= backoff).then_some(if self.has_failed() { Reason::Refresh } else { Reason::Compare });
+        }
+        let Some(details) = &self.details else {
+            return Some(if self.has_work && self.stuck_for > 0 { Reason::Suspect } else { Reason::First });
+        };
+        if self.age < INTERVAL {
+            None
+        } else if !self.is_outdated {
+            (!details.is_drained()).then_some(Reason::Refresh)
+        } else if self.stuck_for < PATIENCE {
+            None
+        } else if details.is_drained() {
+            self.has_work.then_some(Reason::Suspect)
+        } else {
+            Some(if self.stuck_for < self.age { Reason::Suspect } else { Reason::Compare })
+        }
+    }
+}
+
+/// Returns the groups whose details are read in this scrape, the most urgent first.
+pub(super) fn select<'a, K>(groups: impl Iterator<Item = (K, &'a mut Schedule)>) -> Vec<(K, &'a mut Schedule)> {
+    let mut due: Vec<_> = groups.filter_map(|(key, schedule)| Some((schedule.reason()?, key, schedule))).collect();
+    due.sort_by_key(|(reason, _, schedule)| (*reason, Reverse(schedule.age)));
+    let mut repeated = 0;
+    due.retain(|(reason, ..)| {
+        let is_repeated = matches!(reason, Reason::Compare | Reason::Refresh);
+        repeated += usize::from(is_repeated);
+        !is_repeated || repeated <= MOST_REPEATED
+    });
+    due.into_iter().take(MOST_REQUESTS).map(|(_, key, schedule)| (key, schedule)).collect()
+}
