@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use tidegate_detect::internal::{Standard, Unit, thresholds};
 use tidegate_detect::{
     ClusterConsensus, ClusterConsensusBuilder, DiskFullSoon, EventsLost, LogTruncation, NodeFatal, ReplicationLag,
-    Rule, ScavengeFailed, StorageErrors, Threshold, ThresholdBuilder,
+    Rule, ScavengeFailed, StorageErrors, SubscriptionSkipped, Threshold, ThresholdBuilder,
 };
 use tidegate_event::Severity;
 use tidegate_event::figure::number;
@@ -37,9 +37,9 @@ macro_rules! finish {
 
 mod describe;
 mod disk_full;
-mod events_lost;
 mod kurrentdb;
 mod log;
+mod losses;
 mod replication;
 mod share;
 
@@ -121,7 +121,8 @@ pub(crate) fn register(registry: Registry) -> Registry {
         .with_default_detector(ClusterConsensus::KIND, |section| consensus(section, ClusterConsensus::builder()))
         .with_default_detector(DiskFullSoon::KIND, disk_full::disk_full_soon)
         .with_default_detector(ReplicationLag::KIND, replication::replication_lag)
-        .with_default_detector(EventsLost::KIND, events_lost::events_lost)
+        .with_default_detector(EventsLost::KIND, losses::events_lost)
+        .with_default_detector(SubscriptionSkipped::KIND, losses::subscription_skipped)
         .with_default_detector(LogTruncation::KIND, log::log_truncation)
         .with_default_detector(StorageErrors::KIND, log::storage_errors)
         .with_default_detector("archive-failing", log::archive_failing)

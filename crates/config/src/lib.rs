@@ -135,7 +135,7 @@
 //! | `projection-faulted` | `stale_after` |
 //! | `unstable-leadership` | `open = { changes, within }`, `stale_after` |
 //! | `node-fatal`, `log-truncation`, `storage-errors` | `quiet`, `stale_after` |
-//! | `events-lost`, `scavenge-failed` | none |
+//! | `events-lost`, `scavenge-failed`, `subscription-skipped` | none |
 //! | `volume-missing`, `node-restarting`, `target-unavailable`, `target-incomplete` | `stale_after` |
 //!
 //! All detectors accept `severity` and `remedy`. `node-fatal` and `scavenge-failed` are active if a source reads KurrentDB's

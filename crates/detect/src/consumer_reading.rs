@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Reading, Sample};
 
 pub use self::checkpoints::Checkpoints;
-pub use self::details::{Details, GroupDetails, Unlinked};
+pub(crate) use self::details::LogPosition;
+pub use self::details::{Details, Exposure, GroupDetails, Unlinked};
 pub use self::projection::ProjectionReading;
 pub use self::subscription::{Backlog, MIN_CHECKPOINT, SubscriptionReading};
 

@@ -9,8 +9,8 @@ pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
 pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
 pub use crate::consumer_reading::{
-    Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, GroupDetails, MIN_CHECKPOINT, ProjectionReading,
-    SubscriptionReading, Unlinked,
+    Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, Exposure, GroupDetails, MIN_CHECKPOINT,
+    ProjectionReading, SubscriptionReading, Unlinked,
 };
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::essentials::Essentials;

@@ -49,7 +49,7 @@
 //! - [`Threshold`]s, such as [core load](Threshold::core_load), [disk usage](Threshold::disk_usage) and [memory
 //!   usage](Threshold::memory_usage), with separate limits for opening and closing.
 //! - [`ClusterConsensus`], [`ReplicationLag`], [`DiskFullSoon`], [`Stalled`], [`UnstableLeadership`], [`ClientLeak`],
-//!   [`ConsumerLagging`], [`EventsLost`], [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
+//!   [`ConsumerLagging`], [`EventsLost`], [`SubscriptionSkipped`], [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
 //!
 //! Two more read the logs of KurrentDB: [`ScavengeFailed`] and [`NodeFatal`].
 //!
@@ -96,6 +96,7 @@ mod resources;
 mod safeguard;
 mod scope;
 mod sequence;
+mod skipped;
 mod stalled;
 mod standard;
 mod status;
@@ -128,6 +129,7 @@ pub use log::{
 #[doc(hidden)]
 pub use ratio::Ratios;
 pub use replication::{ReplicationLag, ReplicationLagBuilder};
+pub use skipped::SubscriptionSkipped;
 pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
 pub use status::{BlindSpot, PendingIssue, RuleStatus, SeriesState, SeriesStatus};

@@ -114,9 +114,18 @@ impl<'a> Target<'a> {
 
     /// Returns the sentence that follows each advice to restart the node. A restart can end the writes while another node has a fault.
     pub(crate) fn check_restart(&self) -> String {
+        format!("Before the restart, run `{}`.", self.stop_check())
+    }
+
+    /// Returns the sentence that follows each advice to let the leader resign, or to restart all its groups.
+    pub(crate) fn check_reload(&self) -> String {
+        format!("That can skip waiting messages of persistent subscriptions, so first run `{}`.", self.stop_check())
+    }
+
+    fn stop_check(&self) -> String {
         let cluster = self.resource.cluster.as_deref().map(|name| format!(" --cluster {}", shell_word(name)));
         let node = shell_word(self.resource.node.as_deref().unwrap_or("localhost:2113"));
-        format!("Before the restart, run `tidegate health{} --ok-to-stop {node}`.", cluster.unwrap_or_default())
+        format!("tidegate health{} --ok-to-stop {node}", cluster.unwrap_or_default())
     }
 
     /// Returns the part of the resource, such as a mount point, as a word for a shell.

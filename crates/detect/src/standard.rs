@@ -12,8 +12,8 @@ use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{
     ClientLeak, ClusterConsensus, ConsumerLagging, DetectError, Detector, DiskFullSoon, EventsLost, Figures,
-    LogTruncation, Measure, PluginFailure, ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder,
-    UnstableLeadership, Wording,
+    LogTruncation, Measure, PluginFailure, ReplicationLag, Rule, Stalled, StorageErrors, SubscriptionSkipped,
+    Threshold, ThresholdBuilder, UnstableLeadership, Wording,
 };
 
 mod kurrentdb;
@@ -57,6 +57,7 @@ pub fn standard() -> Vec<Box<dyn Detector>> {
         boxed(DiskFullSoon::builder().build()),
         boxed(Stalled::projection().build()),
         boxed(Stalled::subscription().build()),
+        boxed(Ok(SubscriptionSkipped::new())),
         boxed(UnstableLeadership::builder().build()),
         boxed(LogTruncation::builder().build()),
         boxed(StorageErrors::builder().build()),

@@ -170,6 +170,12 @@ const KINDS: &[Kind] = &[
         .about(Part::Subscription)
         .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))])
         .part_of(PARKED),
+    Kind::new("subscription-skipped", "Skipped messages of")
+        .rated(&[Error])
+        .about(Part::Subscription)
+        .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_items_processed"]))])
+        .unrelated_to_maintenance()
+        .permanent(),
     Kind::reserved("subscription-stalled", "Stalled")
         .rated(&[Warning, Error])
         .about(Part::Subscription)

@@ -40,7 +40,7 @@ fn check_describes_a_valid_file() {
             "tidegate.toml is valid:\n",
             "  source        host: node n, /data on node n\n",
             "  detector      disk-usage: opens above 70 % for 2 min, critical from 90 %, closes below 70 %\n",
-            "  detectors     30 with their defaults\n",
+            "  detectors     31 with their defaults\n",
             "  integration   ops (On call): issues, notifications from error of orders to slack:C01\n",
             "  mute          all issues on node n: Sat from 22:00 to 04:00 UTC (Updates.)\n",
             &format!("  state         {}\n", site.path("state").display()),

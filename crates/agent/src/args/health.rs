@@ -42,6 +42,9 @@ pub(crate) struct HealthArgs {
     /// Wait up to this long, such as 10m, until the node may stop
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, requires = "ok_to_stop")]
     pub(crate) wait: Option<Duration>,
+    /// Let the leader stop although persistent subscriptions can skip their waiting messages
+    #[arg(long, requires = "ok_to_stop")]
+    pub(crate) ignore_subscriptions: bool,
     /// Print JSON, one line for each cluster
     #[arg(long)]
     pub(crate) json: bool,

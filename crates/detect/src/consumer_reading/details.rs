@@ -1,5 +1,7 @@
 //! The facts about a persistent subscription that its metrics lack. Their samples have the labels of those metrics.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 use tidegate_event::Name;
 
@@ -10,8 +12,10 @@ use tidegate_event::Name;
 pub enum Details {
     /// The current details.
     Read(GroupDetails),
-    /// A request is due, but has had no turn, or has failed for the first times.
+    /// The first request is still due, or a later one has failed once.
     Unread,
+    /// A later request has had no turn, or has failed again. The group may have changed unnoticed.
+    Missed,
     /// The server does not return them.
     Failed,
 }
@@ -24,6 +28,10 @@ pub struct GroupDetails {
     pub leader_since: i64,
     /// Whether the group has read its stream up to the end.
     pub is_live: bool,
+    /// Whether it reads `$all`.
+    pub is_of_all: bool,
+    /// Whether it starts at the end of its stream while it has no checkpoint.
+    pub starts_at_end: bool,
     /// The messages that were read, and never delivered.
     pub buffered: u64,
     /// The repeated or replayed messages that wait for a consumer.
@@ -36,7 +44,9 @@ pub struct GroupDetails {
     pub delivered: u64,
     /// The checkpoint: an event number, or a commit position in `$all`.
     pub checkpoint: Option<u64>,
-    /// The last event that it has read, in the same unit.
+    /// The prepare position of a checkpoint in `$all`.
+    pub checkpoint_prepare: Option<u64>,
+    /// The last event that it has read: its number or its commit position.
     pub last_event: Option<u64>,
     /// The milliseconds after which a message is repeated; 0 for never.
     pub timeout: i64,
@@ -44,6 +54,25 @@ pub struct GroupDetails {
     pub max_retries: u64,
     /// The number of finished messages that a checkpoint requires.
     pub min_checkpoint: u64,
+}
+
+/// The reason why a group can lose its unfinished messages when the server loads it again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Exposure {
+    /// Messages of a group on `$all` wait. Each event that a filter drops moves the checkpoint past them, and no route for a
+    /// plain user shows whether there is a filter.
+    Filter,
+    /// The group starts at the end, and has no checkpoint yet.
+    NoCheckpoint,
+    /// More messages are unfinished than follow the checkpoint, so some are replayed.
+    Replay,
+}
+
+/// A position in `$all`. `Display` writes the server's notation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LogPosition {
+    pub(crate) commit: u64,
+    pub(crate) prepare: u64,
 }
 
 /// The system projection that writes the stream of a group, unless that is known to work.
@@ -60,6 +89,25 @@ pub struct Unlinked {
 impl Details {
     /// The name of its sample.
     pub const METRIC: &str = "kurrentdb.persistent_sub_details";
+}
+
+impl Exposure {
+    /// Returns the sentence that explains the risk.
+    pub fn explanation(self) -> &'static str {
+        match self {
+            Self::Filter => "A new leader skips waiting messages if the group has a filter.",
+            Self::NoCheckpoint => {
+                "A new leader skips waiting messages while a group that starts at the end has no checkpoint."
+            }
+            Self::Replay => "A new leader skips replayed parked messages that are not finished.",
+        }
+    }
+}
+
+impl fmt::Display for LogPosition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "C:{}/P:{}", self.commit, self.prepare)
+    }
 }
 
 impl Unlinked {
@@ -81,6 +129,30 @@ impl GroupDetails {
     /// Returns whether the server has loaded the group again, which empties its buffers.
     pub fn is_reloaded_since(&self, earlier: &Self) -> bool {
         self.leader_since != earlier.leader_since || self.delivered < earlier.delivered
+    }
+
+    /// Returns why a reload can skip unfinished messages; `None` if it cannot.
+    pub fn exposure(&self) -> Option<Exposure> {
+        let count = |position: Option<u64>| position.map_or(0, |position| position.saturating_add(1));
+        if self.unfinished() == 0 {
+            None
+        } else if self.is_of_all {
+            (self.unfinished() > self.in_flight).then_some(Exposure::Filter)
+        } else if self.lacks_start() {
+            Some(Exposure::NoCheckpoint)
+        } else {
+            let after_checkpoint = count(self.last_event).saturating_sub(count(self.checkpoint));
+            (self.unfinished() > after_checkpoint).then_some(Exposure::Replay)
+        }
+    }
+
+    /// Returns whether a reload would start at the end of its stream.
+    pub fn lacks_start(&self) -> bool {
+        self.starts_at_end && self.checkpoint.is_none()
+    }
+
+    pub(crate) fn checkpoint_in_all(&self) -> Option<LogPosition> {
+        Some(LogPosition { commit: self.checkpoint?, prepare: self.checkpoint_prepare? })
     }
 
     /// Returns whether the buffers show that a message was acknowledged. Parking one is no progress.

@@ -83,7 +83,7 @@ pub fn subject(issue: &IssueEvent) -> Option<(Resource, &str)> {
         "consumer-lagging" => CONSUMER_LAG,
         "disk-full-soon" => "tidegate.disk_usage",
         "projection-faulted" | "projection-stalled" => PROGRESS,
-        "subscription-stalled" => BACKLOG,
+        "subscription-skipped" | "subscription-stalled" => BACKLOG,
         _ => &issue.evidence.first()?.name,
     };
     Some((resource.clone(), metric))

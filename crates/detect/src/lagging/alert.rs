@@ -63,8 +63,9 @@ pub(super) fn details(
         Problem::Ahead => (
             if matches!(reading.lag, Lag::Lost { .. }) { "has lost its position" } else { "will skip events" }
                 .to_owned(),
-            "If the database was restored, stop the consumer, reset its checkpoint and rebuild its data. Otherwise check \
-             that `stream` and `checkpoint` in tidegate's configuration belong together.",
+            "If the database was restored, stop the consumer and back up its data, which may be the last copy of lost events. \
+             Rebuild it only if the events that it needs still exist. If there was no restore, check that \
+             `stream` and `checkpoint` in tidegate's configuration belong together.",
         ),
     };
     let lag = |age: std::time::Duration| {

@@ -139,7 +139,8 @@ impl Problem {
             Self::Unread | Self::Faulted => |target| {
                 let restart = target.post("/subscriptions/restart");
                 format!(
-                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups: `{restart}`"
+                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups: `{restart}`. {}",
+                    target.check_reload()
                 )
             },
         }

@@ -79,7 +79,7 @@ impl Progress {
                 has_finished |= self.compare(details, round.at);
                 is_drained = details.is_drained();
             }
-            Some(Details::Unread) => self.has_details = true,
+            Some(Details::Unread | Details::Missed) => self.has_details = true,
             Some(Details::Failed) => (self.has_details, self.last) = (false, None),
             None => {}
         }

@@ -31,8 +31,9 @@ pub(super) fn threshold(settings: &StalledBuilder) -> Result<Threshold, DetectEr
 
 fn remedy(target: &Target<'_>) -> String {
     format!(
-        "If there are other nodes, let the leader resign: `{}`. Then check RunProjections on {}, and restart it. {}",
+        "If there are other nodes, let the leader resign: `{}`. {} Then check RunProjections on {}, and restart it. {}",
         target.post("/admin/node/resign"),
+        target.check_reload(),
         target.node(),
         target.check_restart()
     )

@@ -128,7 +128,10 @@ impl Threshold {
             .with_list(&list::SUBSCRIPTIONS)
             .with_command(|target| {
                 let replay = target.post("/subscriptions/{event_stream_id}/{group_name}/replayParked");
-                format!("Find out in the log of the consumer why it did not process the messages, then replay them: `{replay}`")
+                format!(
+                    "Find out in the log of the consumer why it did not process the messages. A change of the leader skips \
+                     unfinished replayed messages, so replay them only while a consumer runs and no restart is planned: `{replay}`"
+                )
             })
     }
 
@@ -187,7 +190,8 @@ impl Threshold {
             .with_subject("state size of the projection")
             .with_list(&list::PROJECTIONS)
             .with_remedy(
-                "Keep less data in the state: use partitionBy or foreachStream, or remove old entries in the query.",
+                "Keep less data in the state: remove old entries in the query, or create a new projection with partitionBy or \
+                 foreachStream. An edited projection keeps its checkpoint, so its new states would lack all earlier events.",
             )
     }
 }

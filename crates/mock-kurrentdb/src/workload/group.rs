@@ -39,7 +39,8 @@ pub struct Group {
     /// The number of parked messages.
     pub parked: u64,
     pub(super) stream: &'static str,
-    pub(super) name: &'static str,
+    /// The name of the group.
+    pub name: &'static str,
     pub(super) is_connected: bool,
     pub(super) acknowledges: bool,
     /// The numbers of events that were written, sent and checkpointed.

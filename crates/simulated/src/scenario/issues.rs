@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
+use tidegate_mock_kurrentdb::workload::Group;
 use tidegate_mock_kurrentdb::{Backup, Cluster};
 
 use super::{Change, Curve, Plot, Report, Scenario};
@@ -35,7 +36,7 @@ const fn expiry(metric: &'static str, node: usize, days: i64) -> Change {
 }
 
 /// Each ends about a minute after the issue has closed.
-pub(super) const ISSUES: [Scenario; 23] = [
+pub(super) const ISSUES: [Scenario; 24] = [
     scenario(
         "certificate-expiry",
         360,
@@ -164,6 +165,20 @@ pub(super) const ISSUES: [Scenario; 23] = [
         ],
     ),
     scenario(
+        "subscription-skipped",
+        240,
+        &[
+            (0, HEALTHY),
+            (45, "The consumer of a filtered group on $all stops"),
+            (150, "Another node becomes the leader, and skips the waiting messages; only a person can close the issue"),
+        ],
+        &[
+            (0, Change::Cluster(add_filtered_group)),
+            (45, Change::Cluster(|cluster| cluster.workload(|workload| workload.groups[1].set_connected(false)))),
+            (150, Change::Cluster(Cluster::elect)),
+        ],
+    ),
+    scenario(
         "gc-pause",
         540,
         &[
@@ -289,4 +304,10 @@ fn restart_with_own_events(cluster: &Cluster, node: usize) {
     cluster.kill(node);
     cluster.diverge(node);
     cluster.start(node);
+}
+
+fn add_filtered_group(cluster: &Cluster) {
+    let mut group = Group::new("$all", "archive", 500.0);
+    (group.rate, group.has_filter) = (2.0, true);
+    cluster.workload(|workload| workload.groups.push(group));
 }

@@ -21,14 +21,22 @@ pub(crate) const MAILER: usize = 1;
 pub(crate) const ENCODER: usize = 2;
 pub(crate) const REPORTER: usize = 3;
 pub(crate) const PRICER: usize = 4;
+pub(crate) const ARCHIVER: usize = 5;
+pub(crate) const INDEXER: usize = 6;
+pub(crate) const WORKERS: usize = 7;
 
-/// Adds the groups of the recording `subscriptions-routine`.
+/// Adds the groups of the recording `subscriptions-routine`, two on `$all`, and one that starts at the end.
 pub(crate) fn add_groups(workload: &mut Workload) {
     let groups = &mut workload.groups;
     groups.push(Group::new("mails", "mailer", 4.0));
     groups.push(Group::new("videos", "encoder", 5.0));
     groups.push(Group::new("reports", "reporter", 0.125));
     groups.push(Group::new("prices", "pricer", 6.25));
+    groups.push(Group::new("$all", "archiver", 20.0));
+    groups.push(Group::new("$all", "indexer", 20.0));
+    groups.push(Group::new("jobs", "workers", 20.0));
+    groups[ARCHIVER].has_filter = true;
+    groups[WORKERS].starts_at_end = true;
     groups[ENCODER].timeout = 1_800;
     groups[REPORTER].timeout = 300;
     groups[REPORTER].min_checkpoint = 200;
@@ -47,6 +55,8 @@ pub(crate) fn set_load(cluster: &Cluster, second: u32, random: &mut Random) {
         workload.groups[BILLING].rate = 5.0 * load + rare;
         workload.groups[MAILER].rate = 0.2 * load;
         workload.groups[ENCODER].rate = load;
+        workload.groups[ARCHIVER].rate = 2.0 * load;
+        workload.groups[INDEXER].rate = 8.0 * load;
     });
     for node in 1..=3 {
         let chunks = cluster.written(node).unsigned_abs().next_multiple_of(CHUNK);

@@ -6,7 +6,7 @@ use tidegate_base::Random;
 use tidegate_simulated::Scenario;
 
 use crate::read_models;
-use crate::routines::{ANY_HOUR, INCIDENTAL, ROUTINES, Script};
+use crate::routines::{ANY_HOUR, INCIDENTAL, RELOADS, ROUTINES, Script};
 
 pub(crate) const MINUTE: u32 = 60;
 pub(crate) const HOUR: u32 = 60 * MINUTE;
@@ -47,8 +47,9 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
             plan.push(Stretch { name, start, length, script, fault: None, restart: restart(length, pause, random) });
         }
     }
-    // Two only combine the faults of the others, and the cluster does not recover from the third.
-    let faults = Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest" | "events-lost"));
+    // Two only combine the faults of the others, and the issues of the other two never close.
+    let is_left_out = |name| matches!(name, "overview" | "issue-digest" | "events-lost" | "subscription-skipped");
+    let faults = Scenario::all().filter(|fault| !is_left_out(fault.name()));
     let (of_consumers, others) = faults.partition(|fault| fault.consumer().is_some());
     add_faults(&mut plan, others, random);
     // With their own generator, the consumers do not change the months that once failed.
@@ -65,6 +66,14 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
         fault: None,
         restart: restart(length, 30, random),
     });
+    for (name, count, hours, minutes, write) in RELOADS {
+        for _ in 0..count {
+            let (length, mut script) = (minutes * MINUTE, Script::new(random.fork()));
+            write(&mut script);
+            let start = free_start(&plan, &hours, length, random);
+            plan.push(Stretch { name, start, length, script, fault: None, restart: None });
+        }
+    }
     plan.sort_by_key(|stretch| stretch.start);
     plan
 }

@@ -30,6 +30,8 @@ pub(crate) struct Record {
     pub(crate) events: Vec<IssueEvent>,
     /// The times in which a node was neither leader nor follower.
     pub(crate) outages: Vec<Range<u32>>,
+    /// The times at which a group has skipped messages.
+    pub(crate) skips: Vec<(u32, &'static str)>,
     pub(crate) observed: u32,
 }
 
@@ -51,9 +53,6 @@ impl Player {
         cluster.workload(day::add_groups);
         cluster.start_connector(day::CONNECTOR);
         cluster.keep_monitored_metrics();
-        // No group reads `$all`.
-        cluster.disable_metric("persistent_sub_last_known_event_commit_position");
-        cluster.disable_metric("persistent_sub_checkpointed_event_commit_position");
         day::set_load(&cluster, 0, &mut random);
         let addresses = [11, 12, 13].map(|host| format!("{}{host}:2113", own_network()).parse().expect("an address"));
         let clock = ScriptedClock(START, Instant::now());
@@ -95,6 +94,12 @@ impl Player {
                 self.agent.stop().await;
             }
             self.tick(restart.is_none_or(|restart| !restart.contains(&second))).await;
+            self.cluster.workload(|workload| {
+                for group in workload.groups.iter_mut().filter(|group| group.skipped > 0) {
+                    group.skipped = 0;
+                    self.record.skips.push((self.second, group.name));
+                }
+            });
         }
     }
 

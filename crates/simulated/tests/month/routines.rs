@@ -8,7 +8,7 @@ use tidegate_base::Random;
 use tidegate_mock_kurrentdb::Cluster;
 use tidegate_mock_kurrentdb::workload::Group;
 
-use crate::day::{BILLING, CONNECTOR, ENCODER, MAILER, PRICER, REPORTER};
+use crate::day::{ARCHIVER, BILLING, CONNECTOR, ENCODER, INDEXER, MAILER, PRICER, REPORTER, WORKERS};
 use crate::plan::{MINUTE, pick};
 
 pub(crate) const ANY_HOUR: Range<u32> = 0..24;
@@ -32,6 +32,16 @@ pub(crate) const ROUTINES: [Routine; 14] = [
     ("rolling-restart", 1, ANY_HOUR, 20, rolling_restart),
     ("one-pod-replaced", 2, ANY_HOUR, 15, |script| replace_pod(script, 1)),
     ("all-pods-replaced", 1, ANY_HOUR, 45, |script| (1..=3).for_each(|place| replace_pod(script, place))),
+];
+
+/// The name of the stretch in which three groups skip messages.
+pub(crate) const SKIPS: &str = "skips";
+
+/// The changes of the leader while messages wait. The agent keeps running in them.
+pub(crate) const RELOADS: [Routine; 3] = [
+    ("drained-backlog", 2, OFFICE_HOURS, 10, drained_backlog),
+    ("busy-elections", 1, OFFICE_HOURS, 20, busy_elections),
+    (SKIPS, 1, OFFICE_HOURS, 10, skips),
 ];
 
 /// The short routines. One of them happens at a random time during each of the others.
@@ -186,9 +196,9 @@ fn replace_pod(script: &mut Script, place: u32) {
 }
 
 fn deployment(script: &mut Script) {
-    (BILLING..=PRICER).for_each(|group| script.group(group, |group| group.set_connected(false)));
+    (BILLING..=INDEXER).for_each(|group| script.group(group, |group| group.set_connected(false)));
     script.wait(20..3 * MINUTE);
-    (BILLING..=PRICER).for_each(|group| script.group(group, |group| group.set_connected(true)));
+    (BILLING..=INDEXER).for_each(|group| script.group(group, |group| group.set_connected(true)));
 }
 
 fn resignation(script: &mut Script) {
@@ -212,4 +222,42 @@ fn large_read(script: &mut Script) {
 
 fn busy_follower(script: &mut Script) {
     script.node(1, |cluster, node| cluster.interrupt(node, Duration::from_secs(3)));
+}
+
+/// A restart script waits until the groups on `$all` have drained, and then for 30 s.
+fn drained_backlog(script: &mut Script) {
+    (ARCHIVER..=INDEXER).for_each(|group| script.group(group, |group| group.set_connected(false)));
+    script.wait(30..50);
+    (ARCHIVER..=INDEXER).for_each(|group| script.group(group, |group| group.set_connected(true)));
+    // The larger backlog needs up to 55 s.
+    script.wait(85..86);
+    script.node(3, Cluster::restart);
+}
+
+/// The group without a filter works off a batch at each election, and loses nothing.
+fn busy_elections(script: &mut Script) {
+    for _ in 0..2 {
+        let size = script.pick(100..1_500);
+        script.group(INDEXER, move |group| group.batch = size);
+        script.wait(5..90);
+        script.cluster(Cluster::elect);
+        script.wait(8 * MINUTE..9 * MINUTE);
+    }
+}
+
+fn skips(script: &mut Script) {
+    let groups = [ARCHIVER, MAILER, WORKERS];
+    script.group(MAILER, |group| group.reject(100));
+    for group in groups {
+        script.group(group, |group| group.set_connected(false));
+    }
+    script.wait(20..21);
+    script.group(MAILER, Group::replay);
+    script.group(WORKERS, |group| group.batch = 50);
+    script.wait(2 * MINUTE..3 * MINUTE);
+    script.cluster(Cluster::elect);
+    script.wait(MINUTE..2 * MINUTE);
+    for group in groups {
+        script.group(group, |group| group.set_connected(true));
+    }
 }

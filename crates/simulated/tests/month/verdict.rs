@@ -8,6 +8,7 @@ use tidegate_event::{IssueEvent, Severity};
 use crate::console::text;
 use crate::plan::{DAY, GAP, MINUTE, Stretch};
 use crate::player::{Record, START};
+use crate::routines::SKIPS;
 
 /// The words by which the alert of each fault names its cause.
 const CAUSES: [(&str, &str); 32] = [
@@ -68,12 +69,12 @@ impl Verdict {
         for (index, stretch) in plan.iter().enumerate() {
             let end = plan.get(index + 1).map_or(u32::MAX, |next| next.start - GAP / 2);
             let own = alerts.extract_if(.., |alert| alert.opened() < end).collect();
-            self.judge_stretch(stretch, own, &record.outages);
+            self.judge_stretch(stretch, own, record);
         }
         assert!(alerts.is_empty(), "an alert without any routine: {}", text(alerts[0].0[0]));
     }
 
-    fn judge_stretch(&mut self, stretch: &Stretch, mut alerts: Vec<Alert<'_>>, outages: &[Range<u32>]) {
+    fn judge_stretch(&mut self, stretch: &Stretch, mut alerts: Vec<Alert<'_>>, record: &Record) {
         let title = format!("{} on day {}", stretch.name, stretch.start / DAY + 1);
         if env::var_os("SHOW").is_some() {
             println!("  {title}, restart of the agent: {:?}", stretch.restart);
@@ -90,8 +91,16 @@ impl Verdict {
                 println!("  MISSED {title}");
             }
         }
+        let skips = alerts.extract_if(.., |alert| record.skips.iter().any(|skip| alert.reports_skip(*skip))).count();
+        if stretch.name == SKIPS {
+            self.faults += 3;
+            self.missed_faults += 3_usize.saturating_sub(skips);
+            if skips < 3 {
+                println!("  MISSED {title}: {skips} of 3 groups have an alert");
+            }
+        }
         // The alert of this fault is already that of its outage.
-        for outage in outages.iter().filter(|_| stretch.name != "cluster-consensus") {
+        for outage in record.outages.iter().filter(|_| stretch.name != "cluster-consensus") {
             alerts.extract_if(.., |alert| alert.reports_outage(outage)).next();
         }
         self.false_alerts += alerts.len();
@@ -127,6 +136,13 @@ impl<'a> Alert<'a> {
     fn reports_fault(&self, stretch: &Stretch) -> bool {
         let (_, cause) = CAUSES.iter().find(|(name, _)| *name == stretch.name).expect("a cause for each scenario");
         self.is(stretch.name, stretch.start..stretch.end()) && text(self.0[0]).contains(cause)
+    }
+
+    fn reports_skip(&self, (second, group): (u32, &str)) -> bool {
+        let has_title = text(self.0[0]).contains(&format!("Subscription {group} on"));
+        **self.0[0].key.kind() == *"subscription-skipped"
+            && has_title
+            && (second..second + 3 * MINUTE).contains(&self.opened())
     }
 
     fn reports_outage(&self, outage: &Range<u32>) -> bool {

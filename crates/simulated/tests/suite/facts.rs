@@ -52,6 +52,7 @@ const TRUTHS: &[Truth] = &[
     // The node logs the problem once. Its next start only completes the truncation.
     occurrences("log-truncation", 30, 30, None),
     Truth { ended: None, ..truth("events-lost", 100, 0, None) },
+    Truth { ended: None, ..truth("subscription-skipped", 150, 0, None) },
     // A single pause is no problem.
     truth("gc-pause", 60, 90, Some(1.4)),
     truth("queue-delay", 30, 420, Some(3.2)),

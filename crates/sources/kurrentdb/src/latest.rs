@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use chrono::{DateTime, Utc};
 use tidegate_event::{ClusterState, Name, NodeState};
 
+use crate::list::Key;
 use crate::projections::links::Links;
 
 #[derive(Debug, Default)]
@@ -24,6 +25,8 @@ pub(crate) struct Results {
     /// The gRPC calls of the source to each node since its last scrape.
     pub(crate) own_calls: BTreeMap<Name, f64>,
     pub(crate) links: Links,
+    /// The persistent subscriptions that can skip messages at a change of the leader.
+    pub(crate) watched_groups: BTreeSet<Key>,
     /// When a node was last seen to have just started or stopped.
     pub(crate) last_start: Option<DateTime<Utc>>,
 }

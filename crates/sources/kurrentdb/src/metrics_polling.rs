@@ -257,7 +257,7 @@ impl MetricsPoller {
             if self.has_paused {
                 subscriptions.start_loading(at);
             }
-            subscriptions.complete(&mut samples, &self.client, &self.node, origin, self.pace).await;
+            subscriptions.complete(&mut samples, &self.client, &self.node, &self.latest, origin, self.pace).await;
             let written = self.latest.read(&self.node.name, |node| node.written);
             let untrusted = self.latest.lock().untrusted.clone();
             let leader = Leader {

@@ -161,9 +161,15 @@ impl KurrentDb {
     /// Checks whether the cluster would keep a majority without `node`, which is a host with an optional scheme and port.
     ///
     /// A yes takes 6 s. In that time, all other voting nodes must be alive, follow the same leader, and flush its log to
-    /// their disks. If in doubt, the result is no.
+    /// their disks. If in doubt, the result is no. The leader may also not stop while a persistent subscription would skip
+    /// its waiting messages.
     pub async fn ok_to_stop(&self, node: &str) -> StopCheck {
-        Box::pin(stop_check::run(&self.inner, node)).await
+        Box::pin(stop_check::run(&self.inner, node, true)).await
+    }
+
+    /// Like [`ok_to_stop`](Self::ok_to_stop), but accepts that persistent subscriptions can skip messages.
+    pub async fn ok_to_stop_ignoring_subscriptions(&self, node: &str) -> StopCheck {
+        Box::pin(stop_check::run(&self.inner, node, false)).await
     }
 
     /// Returns a sentence for each figure that detectors need, but that is certain to be missing, such as the number of

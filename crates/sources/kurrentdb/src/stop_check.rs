@@ -1,13 +1,15 @@
 //! Checks whether a node may stop. This module runs a few gossip rounds, and `rules` judges their states.
 
 mod rules;
+mod subscriptions;
 
 use std::time::Duration;
 
-use futures::future::join;
+use futures::future::{OptionFuture, join3};
 use tidegate_event::{ClusterState, NodeState, Presence};
 use tokio::time::sleep;
 
+use self::subscriptions::Exposed;
 use crate::gossip::{Retry, RoundPoller};
 use crate::latest::Calls;
 use crate::metrics_polling::scrape_once;
@@ -31,6 +33,8 @@ pub struct StopCheck {
     pub is_final: bool,
     /// The number of voting nodes that the result assumes, if the size is neither configured nor readable.
     pub assumed_size: Option<usize>,
+    /// Whether one of the reasons is that persistent subscriptions can skip their waiting messages.
+    pub can_skip_messages: bool,
 }
 
 impl StopCheck {
@@ -40,7 +44,7 @@ impl StopCheck {
     }
 }
 
-pub(crate) async fn run(inner: &Inner, name: &str) -> StopCheck {
+pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -> StopCheck {
     let mut poller = inner.round_poller();
     let first = poller.poll(Retry::All, Calls::default()).await.state;
     if !first.nodes.iter().any(NodeState::is_alive) {
@@ -49,9 +53,23 @@ pub(crate) async fn run(inner: &Inner, name: &str) -> StopCheck {
     let target =
         rules::find(name, &first).ok().filter(|node| node.presence == Presence::Up && poller.is_trusted(&node.name));
     let target = target.and_then(|target| poller.nodes().into_iter().find(|node| node.name == target.name));
-    let (later, scavenge) = join(further_rounds(inner, &mut poller), scavenge_note(inner, target)).await;
+    let is_leader = |node: &&Node| {
+        first.leader().zip(first.node(&node.name)).is_some_and(|(one, other)| one.member == other.member)
+    };
+    let leader = target.as_ref().filter(is_leader).filter(|_| checks_subscriptions);
+    let exposed = OptionFuture::from(leader.map(|leader| Exposed::read(&inner.client, leader)));
+    let (later, scavenge, exposed) =
+        join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), exposed).await;
     let mut check = rules::judge(name, &first, &later);
     check.notes.extend(scavenge);
+    if let Some((exposed, leader)) = exposed.zip(leader) {
+        let exposed = exposed.confirm(&inner.client, leader).await;
+        let sentences = exposed.sentences();
+        // A single node can never stop, but its operator may restart its groups.
+        check.can_skip_messages = !sentences.is_empty() && !check.is_final;
+        if check.is_final { &mut check.notes } else { &mut check.reasons }.extend(sentences);
+        check.notes.extend(exposed.failure);
+    }
     check
 }
 
@@ -65,9 +83,9 @@ async fn further_rounds(inner: &Inner, poller: &mut RoundPoller) -> Vec<ClusterS
     states
 }
 
-async fn scavenge_note(inner: &Inner, node: Option<Node>) -> Option<String> {
+async fn scavenge_note(inner: &Inner, node: Option<&Node>) -> Option<String> {
     let node = node?;
-    let scrape = scrape_once(&inner.client, &node).await?;
+    let scrape = scrape_once(&inner.client, node).await?;
     let is_running = scrape.statuses.iter().any(|status| &*status.name == "Scavenge" && &*status.status != "Idle");
     is_running.then(|| format!("Node {} is running a scavenge, which would be interrupted.", node.name))
 }

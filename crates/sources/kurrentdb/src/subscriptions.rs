@@ -16,6 +16,7 @@ use tokio::time::Instant;
 
 use self::schedule::Schedule;
 use crate::consumers::Consumers;
+use crate::latest::Latest;
 use crate::list::{Key, Names, Origin, join_names};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
@@ -23,7 +24,7 @@ use crate::projections::links::{Linking, Links, projection_of};
 use crate::supplies::{self, Supplies};
 use crate::texts;
 
-mod details;
+pub(crate) mod details;
 mod parked;
 mod parked_feed;
 mod schedule;
@@ -49,7 +50,7 @@ const NAMES: Names = Names {
 /// For this number of seconds after it has loaded the subscriptions, a leader may still report 0 parked messages.
 const LOADING: f64 = 60.0;
 /// The number of subscriptions whose details are read at the same time.
-const DETAILS_PER_BATCH: usize = 16;
+pub(crate) const DETAILS_PER_BATCH: usize = 16;
 /// The time in a scrape after which no further batch starts.
 const DETAILS_TIME: Duration = Duration::from_secs(1);
 const UPTIME: &str = "kurrentdb.proc_up_time_seconds";
@@ -112,11 +113,12 @@ impl Subscriptions {
         samples: &mut Vec<Sample>,
         client: &NodeClient,
         node: &Node,
+        latest: &Latest,
         origin: Origin<'_>,
         pace: f64,
     ) {
         let is_due = self.consumers.observe(samples);
-        self.measure(samples, origin.at, pace);
+        self.measure(samples, &latest.lock().watched_groups, origin.at, pace);
         let has_problem = self.existing().any(|(_, one)| one.has_problem());
         if is_due || has_problem || !self.unread.is_empty() {
             match client.get(node, &SUBSCRIPTIONS, true).await.map_err(|error| error.to_string()) {
@@ -132,6 +134,7 @@ impl Subscriptions {
             }
         }
         self.read_details(client, node).await;
+        self.share_watched(&mut latest.lock().watched_groups);
         self.consumers.remove_deleted(samples);
         if self.loaded_at.is_some_and(|at| (origin.at - at).as_seconds_f64().abs() * pace < LOADING) {
             samples
@@ -151,6 +154,14 @@ impl Subscriptions {
             if start.elapsed() > DETAILS_TIME {
                 break;
             }
+        }
+    }
+
+    /// Updates the groups that the next leader must read first. A leader that is loading its groups has no series yet.
+    fn share_watched(&self, watched: &mut BTreeSet<Key>) {
+        if !self.last.is_empty() {
+            *watched =
+                self.existing().filter(|(_, one)| one.schedule.is_watched()).map(|(key, _)| key.clone()).collect();
         }
     }
 
@@ -194,17 +205,27 @@ impl Subscriptions {
         supplies::add_list(supplies, Request::Subscriptions, &self.consumers.supply);
         // A group that cannot read its stream has a problem regardless of its details.
         let readable = || self.existing().filter(|(key, one)| !one.reading.is_deleted() && !self.unread.contains(*key));
-        let lack = if readable().any(|(_, one)| one.schedule.has_failed()) {
-            Shortage::Partial.because(
-                "cannot read the details of some subscriptions, so only some kinds of stalls are detected",
-                "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy",
-            )
-        } else if readable().any(|(_, one)| one.schedule.is_overdue()) {
-            Shortage::Partial.because("the details of some subscriptions with an old checkpoint are not read yet", "")
-        } else {
-            return;
+        let mut restrict = |metric, may_hide: fn(&Schedule) -> bool, failed: &str, unread: &str| {
+            if readable().any(|(_, one)| one.schedule.has_failed()) {
+                let fix =
+                    "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy";
+                supplies::restrict(supplies, metric, &Shortage::Partial.because(failed, fix));
+            } else if readable().any(|(_, one)| may_hide(&one.schedule)) {
+                supplies::restrict(supplies, metric, &Shortage::Partial.because(unread, ""));
+            }
         };
-        supplies::restrict(supplies, "kurrentdb.persistent_sub_last_known_event_number", &lack);
+        restrict(
+            "kurrentdb.persistent_sub_last_known_event_number",
+            Schedule::may_hide_stall,
+            "cannot read the details of some subscriptions, so only some kinds of stalls are detected",
+            "the details of some subscriptions with an old checkpoint are not read yet",
+        );
+        restrict(
+            "kurrentdb.persistent_sub_items_processed",
+            Schedule::may_hide_skip,
+            "cannot read the details of some subscriptions, so their skipped messages are not detected",
+            "the limit of requests leaves gaps in the details of some busy subscriptions",
+        );
     }
 
     /// Returns the samples of the subscriptions that have read nothing, and the list if it has changed.
@@ -222,7 +243,7 @@ impl Subscriptions {
         unread.chain(self.consumers.set_list(list.into_keys().collect(), &[], origin)).collect()
     }
 
-    fn measure(&mut self, samples: &[Sample], at: DateTime<Utc>, pace: f64) {
+    fn measure(&mut self, samples: &[Sample], watched: &BTreeSet<Key>, at: DateTime<Utc>, pace: f64) {
         let mut readings: BTreeMap<Key, ConsumerReading> = BTreeMap::new();
         for sample in samples {
             if let Some(key) = NAMES.key(sample) {
@@ -236,7 +257,13 @@ impl Subscriptions {
         let mut earlier = std::mem::take(&mut self.last);
         for (key, reading) in readings {
             let now = reading.subscription();
-            let new = || Box::new(Subscription { reading: now, ..Subscription::default() });
+            let new = || {
+                Box::new(Subscription {
+                    reading: now,
+                    schedule: Schedule::new(watched.contains(&key)),
+                    ..Subscription::default()
+                })
+            };
             let mut subscription = earlier.remove(&key).unwrap_or_else(new);
             let last = subscription.reading;
             self.own_events += subscription.most_events_until(&now, seconds);
@@ -294,6 +321,11 @@ impl Subscription {
 fn list_groups(keys: &[&Key]) -> Name {
     let name = |(stream, group): &&Key| format!("{} on {stream}", group.as_deref().unwrap_or_default());
     format!("These groups use the same projection: {}.", join_names(keys.iter().map(name))).into()
+}
+
+/// Returns the groups in the leader's list.
+pub(crate) fn keys(list: &Value) -> Option<Vec<Key>> {
+    Some(read(list)?.into_keys().collect())
 }
 
 /// Returns the subscriptions in a response; `None` if one of them cannot be read.

@@ -15,6 +15,10 @@ use crate::run::requests::clusters;
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
+/// The time without an exposed group that `--wait` requires after it has seen one. The agent must read the drained group before
+/// the restart, or it would report the backlog as skipped.
+const QUIET: Duration = Duration::from_secs(30);
+const ACCEPT_RISK: &str = "Let the consumers finish these messages, or pass --ignore-subscriptions to accept the risk.";
 
 pub(super) async fn run(
     cluster: &KurrentDb,
@@ -26,12 +30,21 @@ pub(super) async fn run(
     // The text before `@` may be a password.
     let node = node.rsplit('@').next().unwrap_or(node);
     let started = Instant::now();
-    let mut check = check_once(cluster, node, state_dir).await;
-    while !check.is_ok() && !check.is_final && started.elapsed() < args.wait.unwrap_or_default() {
+    let mut exposed_at = None;
+    let mut check = loop {
+        let mut check = check_once(cluster, node, state_dir, args).await;
+        if check.can_skip_messages {
+            exposed_at = Some(Instant::now());
+        } else if exposed_at.is_some_and(|at| at.elapsed() < QUIET) {
+            check.reasons.push(format!("A subscription had waiting messages less than {} s ago.", QUIET.as_secs()));
+        }
+        if check.is_ok() || check.is_final || started.elapsed() >= args.wait.unwrap_or_default() {
+            break check;
+        }
         screen.print(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
         sleep(PAUSE).await;
-        check = check_once(cluster, node, state_dir).await;
-    }
+    };
+    check.notes.extend(check.can_skip_messages.then(|| ACCEPT_RISK.to_owned()));
     let text = if args.json {
         let StopCheck { reasons, notes, assumed_size, .. } = &check;
         let is_ok = check.is_ok();
@@ -44,9 +57,14 @@ pub(super) async fn run(
     if check.is_ok() { Ok(String::new()) } else { Err(Failure::Reported) }
 }
 
-async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>) -> StopCheck {
+async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>, args: &HealthArgs) -> StopCheck {
     let remembering = clusters::with_memory(state_dir, cluster).await;
-    let mut check = remembering.as_ref().unwrap_or(cluster).ok_to_stop(node).await;
+    let cluster = remembering.as_ref().unwrap_or(cluster);
+    let mut check = if args.ignore_subscriptions {
+        cluster.ok_to_stop_ignoring_subscriptions(node).await
+    } else {
+        cluster.ok_to_stop(node).await
+    };
     // Only the agent may remember a sign of missing nodes.
     if remembering.is_err() && check.assumed_size.is_some() {
         check.reasons.push("Without the agent, the cluster size is unknown; pass --expected-nodes.".to_owned());

@@ -9,6 +9,9 @@ use crate::consumer_reading::GroupDetails;
 const LIVE: GroupDetails = GroupDetails {
     leader_since: 0,
     is_live: true,
+    is_of_all: false,
+    starts_at_end: false,
+    checkpoint_prepare: None,
     buffered: 0,
     retries: 0,
     in_flight: 0,

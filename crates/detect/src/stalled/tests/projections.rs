@@ -58,7 +58,9 @@ fn projection_that_does_not_start_opens() {
     let opened = in_status(&mut projection_detector(), 0..12, "Starting");
     assert_eq!(verdicts(&opened), ["660 met"]);
     assert_eq!(details(&opened[0]).summary, "Projection x on cluster orders is stuck in status Starting");
-    assert!(details(&opened[0]).remedy.ends_with("https://a/admin/node/resign`"), "{opened:?}");
+    let ending = "https://a/admin/node/resign`. That can skip waiting messages of persistent subscriptions, so first run \
+                  `tidegate health --cluster orders --ok-to-stop a`.";
+    assert!(details(&opened[0]).remedy.ends_with(ending), "{opened:?}");
 }
 
 #[test]

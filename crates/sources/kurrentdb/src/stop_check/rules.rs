@@ -73,7 +73,7 @@ fn judge_majority(name: &str, first: &ClusterState, later: &[ClusterState]) -> S
     notes.extend(assumed_size.map(|size| {
         format!("This assumes {size} voting nodes. For the exact size, use a user in $ops or set `expected_nodes`.")
     }));
-    StopCheck { reasons, notes, is_final: false, assumed_size }
+    StopCheck { reasons, notes, assumed_size, ..StopCheck::default() }
 }
 
 /// Returns the leader in the first and the last round, if it leads in the same epoch in all of them.

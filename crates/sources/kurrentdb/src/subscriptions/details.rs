@@ -13,7 +13,7 @@ use crate::node_client::{Endpoint, NodeClient};
 pub(super) const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Returns the details of a group; `None` if they cannot be read.
-pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, leader_since: i64) -> Option<GroupDetails> {
+pub(crate) async fn request(key: &Key, client: &NodeClient, node: &Node, leader_since: i64) -> Option<GroupDetails> {
     let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, SEGMENT));
     let path = format!("{}/{stream}/{group}/info", SUBSCRIPTIONS.path);
     read(&client.get_json(node, &Endpoint { path: &path, ..SUBSCRIPTIONS }).await.ok()?, leader_since)
@@ -21,16 +21,19 @@ pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, leader_
 
 fn read(details: &Value, leader_since: i64) -> Option<GroupDetails> {
     let count = |value: &Value| Some(value.as_i64()?.try_into().unwrap_or_default());
-    let config = &details["config"];
+    let (config, checkpoint) = (&details["config"], &details["lastCheckpointedEventPosition"]);
     Some(GroupDetails {
         leader_since,
         is_live: details["status"].as_str()? == "Live",
+        is_of_all: details["eventStreamId"] == "$all",
+        starts_at_end: config["startFrom"] == -1,
         buffered: count(&details["readBufferCount"])?,
         retries: count(&details["retryBufferCount"])?,
         in_flight: count(&details["outstandingMessagesCount"])?,
         parked: count(&details["parkedMessageCount"]).unwrap_or_default(),
         delivered: count(&details["totalItemsProcessed"])?,
-        checkpoint: position(&details["lastCheckpointedEventPosition"]),
+        checkpoint: position(checkpoint),
+        checkpoint_prepare: checkpoint.as_str().and_then(|text| text.split_once("/P:")?.1.parse().ok()),
         last_event: position(&details["lastKnownEventPosition"]),
         timeout: config["messageTimeoutMilliseconds"].as_i64()?,
         max_retries: count(&config["maxRetryCount"])?,

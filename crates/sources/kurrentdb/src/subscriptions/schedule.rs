@@ -1,4 +1,5 @@
-//! Decides when the details of a group are read. A group needs no request while it is idle, or while its checkpoints show progress.
+//! Decides when the details of a group are read. A group needs no request while it is idle, or while its checkpoints show progress and a
+//! reload cannot skip its messages.
 
 use std::cmp::Reverse;
 
@@ -11,6 +12,8 @@ const MOST_REPEATED: usize = 16;
 const PATIENCE: u32 = 2;
 /// The scrapes between two requests for a group.
 const INTERVAL: u32 = 4;
+/// The requests that follow the last details of an exposed group in the next scrapes. They show the result of a reload.
+const AFTER_EXPOSURE: u32 = 2;
 /// The failed requests in a row after which the details count as unavailable.
 const ATTEMPTS: u32 = 3;
 /// The most scrapes between two failed requests.
@@ -27,23 +30,36 @@ pub(super) struct Schedule {
     age: u32,
     stuck_for: u32,
     failures: u32,
+    /// The number of further requests that are due in each scrape.
+    watched_for: u32,
     checkpoints: Checkpoints,
 }
 
 /// The reasons for a request, the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
+    /// It was exposed on the former leader.
+    Reloaded,
     /// The last details had unfinished messages, and the next ones show whether there is progress.
     Compare,
     /// It has work, and no details since its last progress.
     Suspect,
+    /// It is or was just exposed, or its parked messages were replayed.
+    Watched,
     /// It seems idle, but has had no request yet.
     First,
+    /// It is busy, and becomes exposed if messages wait.
+    Routine,
     /// The metrics show no change, but they do not show everything.
     Refresh,
 }
 
 impl Schedule {
+    /// `was_exposed`: on the former leader.
+    pub(super) fn new(was_exposed: bool) -> Self {
+        Self { watched_for: if was_exposed { AFTER_EXPOSURE } else { 0 }, ..Self::default() }
+    }
+
     /// Adds a scrape. `has_input`: events may wait, although none is in flight.
     pub(super) fn add(&mut self, now: &SubscriptionReading, before: &SubscriptionReading, has_input: bool) {
         self.age = self.age.saturating_add(1);
@@ -53,6 +69,10 @@ impl Schedule {
         // A new event changes nothing for a group that already has unfinished messages.
         let has_first_event = now.end() != before.end() && self.details.is_some_and(|last| last.unfinished() == 0);
         self.is_outdated |= values(now) != values(before) || has_first_event;
+        if now.parked < before.parked {
+            // The first response may not show the replayed messages yet.
+            self.watched_for = AFTER_EXPOSURE;
+        }
     }
 
     /// Records the result of a request.
@@ -60,6 +80,8 @@ impl Schedule {
         self.age = 0;
         if let Some(details) = details {
             self.checkpoints.configure(&details);
+            let is_exposed = details.exposure().is_some();
+            self.watched_for = if is_exposed { AFTER_EXPOSURE } else { self.watched_for.saturating_sub(1) };
             (self.details, self.is_outdated, self.failures) = (Some(details), false, 0);
         } else {
             self.failures = self.failures.saturating_add(1);
@@ -77,7 +99,9 @@ impl Schedule {
         match self.current() {
             Some(details) => Some(Details::Read(*details)),
             None if self.has_failed() => Some(Details::Failed),
-            None => (self.failures > 0 || self.reason().is_some()).then_some(Details::Unread),
+            // A leader that is stopping refuses the last request.
+            None if self.details.is_none() || self.failures == 1 => Some(Details::Unread),
+            None => (self.failures > 0 || self.reason().is_some()).then_some(Details::Missed),
         }
     }
 
@@ -85,19 +109,37 @@ impl Schedule {
         self.details.is_none() && self.failures > 0
     }
 
-    /// Returns whether a request is due that can show a stall.
-    pub(super) fn is_overdue(&self) -> bool {
+    pub(super) fn is_watched(&self) -> bool {
+        self.watched_for > 0
+    }
+
+    /// Returns whether a request is still due that can show a stall.
+    pub(super) fn may_hide_stall(&self) -> bool {
         matches!(self.reason(), Some(Reason::Compare | Reason::Suspect))
+    }
+
+    /// Returns whether a request is still due that can show a skip.
+    pub(super) fn may_hide_skip(&self) -> bool {
+        let can_skip = self.is_watched() || (self.has_work && self.details.as_ref().is_none_or(can_be_exposed));
+        can_skip && self.current().is_none() && self.reason().is_some()
     }
 
     fn reason(&self) -> Option<Reason> {
         if self.failures > 0 {
             let backoff = 2_u32.saturating_pow(self.failures - 1).min(LONGEST_BACKOFF);
-            return (self.age >= backoff).then_some(if self.has_failed() { Reason::Refresh } else { Reason::Compare });
+            let reason = if self.has_failed() && !self.is_watched() { Reason::Refresh } else { Reason::Compare };
+            return (self.age >= backoff).then_some(reason);
         }
         let Some(details) = &self.details else {
-            return Some(if self.has_work && self.stuck_for > 0 { Reason::Suspect } else { Reason::First });
+            let first = if self.has_work { Reason::Suspect } else { Reason::First };
+            return Some(if self.is_watched() { Reason::Reloaded } else { first });
         };
+        let watched = (self.is_watched() && self.age > 0).then_some(Reason::Watched);
+        let routine = (self.age >= INTERVAL && self.is_outdated && can_be_exposed(details)).then_some(Reason::Routine);
+        [self.reason_for_stall(details), watched, routine].into_iter().flatten().min()
+    }
+
+    fn reason_for_stall(&self, details: &GroupDetails) -> Option<Reason> {
         if self.age < INTERVAL {
             None
         } else if !self.is_outdated {
@@ -112,13 +154,18 @@ impl Schedule {
     }
 }
 
+/// Returns whether new events alone can expose a group.
+fn can_be_exposed(details: &GroupDetails) -> bool {
+    details.is_of_all || details.lacks_start()
+}
+
 /// Returns the groups whose details are read in this scrape, the most urgent first.
 pub(super) fn select<'a, K>(groups: impl Iterator<Item = (K, &'a mut Schedule)>) -> Vec<(K, &'a mut Schedule)> {
     let mut due: Vec<_> = groups.filter_map(|(key, schedule)| Some((schedule.reason()?, key, schedule))).collect();
     due.sort_by_key(|(reason, _, schedule)| (*reason, Reverse(schedule.age)));
     let mut repeated = 0;
     due.retain(|(reason, ..)| {
-        let is_repeated = matches!(reason, Reason::Compare | Reason::Refresh);
+        let is_repeated = matches!(reason, Reason::Compare | Reason::Routine | Reason::Refresh);
         repeated += usize::from(is_repeated);
         !is_repeated || repeated <= MOST_REPEATED
     });

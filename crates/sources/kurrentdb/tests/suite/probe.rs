@@ -48,8 +48,10 @@ async fn names_the_detectors_without_metrics_and_the_reason() {
 
     pages.set("/subscriptions", list(r#"[{"eventStreamId":"orders","groupName":"billing"}]"#));
     let notes = probe(&server).await;
-    assert_eq!(notes.len(), 4, "{notes:#?}");
-    assert!(notes[2].starts_with("subscription-parked is unknown: ") && notes[3].starts_with("subscription-stalled "));
+    assert_eq!(notes.len(), 5, "{notes:#?}");
+    for (note, kind) in notes[2..].iter().zip(["parked", "skipped", "stalled"]) {
+        assert!(note.starts_with(&format!("subscription-{kind} is unknown: ")), "{notes:#?}");
+    }
     assert!(notes[2].ends_with("enable PersistentSubscriptionStats in its metricsconfig.json"), "{notes:#?}");
 
     pages.set("/metrics", text(401, ""));

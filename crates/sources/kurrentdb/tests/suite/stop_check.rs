@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_source_kurrentdb::{KurrentDb, KurrentDbBuilder, StopCheck};
+use tidegate_testkit::kurrentdb::workload::Group;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tokio::time::sleep;
 
@@ -191,4 +192,43 @@ async fn a_restart_before_two_deaths_replaces_neither() {
     scene.cluster.advance(seconds(30));
     scene.kill(5);
     assert_no(&scene.check(2).await, "Set `expected_nodes`");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leader_may_not_stop_while_a_group_can_skip_its_messages() {
+    type Expose = fn(&mut Group);
+    let cases: [(&str, Expose, &str); 3] = [
+        ("$all", |group| group.batch = 20, "if the group has a filter"),
+        ("jobs", |group| (group.batch, group.starts_at_end) = (20, true), "has no checkpoint"),
+        (
+            "mails",
+            |group| {
+                group.reject(20);
+                group.replay();
+            },
+            "replayed parked messages",
+        ),
+    ];
+    for (stream, expose, words) in cases {
+        let scene = Scene::start(3, 0).await;
+        let mut group = Group::new(stream, "archive", 50.0);
+        group.set_connected(false);
+        expose(&mut group);
+        scene.cluster.workload(|workload| workload.groups.push(group));
+        scene.cluster.advance(seconds(1));
+        let refused = scene.check(1).await;
+        assert_no(&refused, &format!("Subscription archive on {stream} has 20 waiting messages."));
+        assert_no(&refused, words);
+        assert!(refused.can_skip_messages);
+        assert_yes(&scene.check(2).await, &[]);
+        let source = scene.source(3).build().expect("valid settings");
+        assert_yes(&source.ok_to_stop_ignoring_subscriptions(&scene.cluster.address(1)).await, &["is the leader"]);
+
+        // The backlog drains during the check.
+        let reconnect = async {
+            sleep(seconds(3)).await;
+            scene.cluster.workload(|workload| workload.groups[1].set_connected(true));
+        };
+        assert_yes(&tokio::join!(scene.check(1), reconnect).0, &["is the leader"]);
+    }
 }

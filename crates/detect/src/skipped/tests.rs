@@ -1,0 +1,119 @@
+use tidegate_base::Random;
+
+use super::*;
+use crate::Ledger;
+use crate::test_util::{at, cause, details, node, observe, tick};
+
+/// Returns the details of a group on `$all` without a consumer.
+fn waiting(count: u64, checkpoint: u64) -> GroupDetails {
+    GroupDetails {
+        is_live: true,
+        is_of_all: true,
+        buffered: count,
+        checkpoint: Some(checkpoint),
+        checkpoint_prepare: Some(checkpoint - 1),
+        ..GroupDetails::default()
+    }
+}
+
+fn on_leader(leader_since: i64, details: GroupDetails) -> Details {
+    Details::Read(GroupDetails { leader_since, ..details })
+}
+
+/// Observes results 15 s apart, from the scrape `first` on.
+fn play(detector: &mut SubscriptionSkipped, first: i64, results: impl IntoIterator<Item = Details>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (scrape, result) in (first..).zip(results) {
+        let labels = [("event_stream_id", "$all"), ("group_name", "archive")].into_iter().collect();
+        let sample = Sample::carrying(Details::METRIC, node("a"), result, at(scrape * 15)).with_labels(labels);
+        findings.extend(tick(detector, scrape * 15));
+        findings.extend(observe(detector, &sample.into()));
+    }
+    findings
+}
+
+/// Returns the findings for a group with these waiting messages before a reload, and this state in both details after it.
+fn reload(before: [u64; 2], after: GroupDetails) -> Vec<Finding> {
+    let before = before.map(|count| on_leader(1, waiting(count, 500)));
+    play(&mut SubscriptionSkipped::new(), 0, before.into_iter().chain([on_leader(2, after); 2]))
+}
+
+#[test]
+fn the_missing_messages_are_the_lasting_backlog_less_those_seen_since() {
+    let after = GroupDetails { delivered: 5, ..waiting(10, 900) };
+    for (before, missing) in [([80, 100], 65.0), ([100, 80], 45.0)] {
+        assert_eq!(details(&reload(before, after)[0]).evidence[0].value.to_bits(), f64::to_bits(missing));
+    }
+    let found = reload([80, 100], after);
+    assert_eq!(
+        details(&found[0]).summary,
+        "Subscription archive on stream $all in cluster orders may have skipped messages"
+    );
+    assert!(cause(&found[0]).contains("Deliveries since then: 5; unfinished messages: 10. So about 65 are missing."));
+}
+
+#[test]
+fn lookalikes_open_nothing() {
+    assert_eq!(reload([100, 50], waiting(0, 900)), [], "it drains");
+    assert_eq!(reload([0, 100], waiting(0, 900)), [], "a burst");
+    assert_eq!(reload([100, 100], waiting(100, 500)), [], "it has no filter");
+    assert_eq!(reload([100, 100], GroupDetails { delivered: 100, ..waiting(0, 900) }), [], "it has received them");
+    assert_eq!(reload([100, 100], GroupDetails { is_live: false, ..waiting(20, 500) }), [], "it is still reading");
+}
+
+#[test]
+fn only_a_missed_request_before_the_reload_raises_nothing() {
+    let (before, after) = (on_leader(1, waiting(100, 500)), on_leader(2, waiting(0, 900)));
+    for (between, count) in [(Details::Missed, 0), (Details::Unread, 1), (Details::Failed, 1)] {
+        assert_eq!(play(&mut SubscriptionSkipped::new(), 0, [before, before, between, after, after]).len(), count);
+    }
+    assert_eq!(play(&mut SubscriptionSkipped::new(), 0, [before, before, after, Details::Missed, after]).len(), 1);
+}
+
+#[test]
+fn each_kind_of_exposure_has_its_repair() {
+    let stream = GroupDetails { is_live: true, checkpoint: Some(90), last_event: Some(95), ..GroupDetails::default() };
+    let new = GroupDetails { buffered: 50, checkpoint: None, starts_at_end: true, ..stream };
+    for (exposed, words) in [(GroupDetails { retries: 20, ..stream }, "`$tb`"), (new, "create a second group that")] {
+        let results = [exposed, exposed, stream, stream].into_iter().zip([1, 1, 2, 2]);
+        let found =
+            play(&mut SubscriptionSkipped::new(), 0, results.map(|(details, leader)| on_leader(leader, details)));
+        assert!(details(&found[0]).remedy.contains(words), "{found:?}");
+    }
+    assert_eq!(GroupDetails { buffered: 5, ..stream }.exposure(), None, "they follow the checkpoint");
+    assert_eq!(GroupDetails { in_flight: 5, ..waiting(0, 500) }.exposure(), None, "they are in flight");
+}
+
+#[test]
+fn the_first_safe_checkpoint_outlasts_restarts_and_further_skips_until_the_issue_is_closed() {
+    let mut ledger = Ledger::new(Random::seeded(1));
+    let mut detector = SubscriptionSkipped::new();
+    let mut story = Vec::new();
+    for (leader, safe) in [(1, 100), (2, 200), (3, 300)] {
+        play(&mut detector, leader * 100, [on_leader(leader, waiting(0, safe))]);
+        let saved = detector.save_progress().expect("a checkpoint");
+        detector = SubscriptionSkipped::new();
+        for issue in ledger.open() {
+            observe(&mut detector, &issue.clone().into());
+        }
+        detector.restore_progress(&saved, Duration::from_mins(5));
+        let closed_by_hand = ledger.open().next().cloned().filter(|_| leader == 3);
+        if let Some(issue) = closed_by_hand {
+            detector.forget_issue(&issue);
+            ledger.close(&issue.key, "Closed by anna.", at(0));
+        }
+        let (before, after) = (on_leader(leader, waiting(50, 900)), on_leader(leader + 1, waiting(0, 950)));
+        for event in play(&mut detector, leader * 100 + 20, [before, before, after, after])
+            .into_iter()
+            .filter_map(|one| ledger.apply(one))
+        {
+            story.push(if event.is_closed() {
+                "closed".to_owned()
+            } else {
+                event.remedy.split('`').nth(1).expect("code").to_owned()
+            });
+        }
+    }
+    assert_eq!(story, ["C:100/P:99", "closed", "C:100/P:99", "C:300/P:299"]);
+    assert_eq!(tick(&mut detector, 1_000_000), [], "missing data changes nothing");
+}
