@@ -108,6 +108,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         catalog: Arc::new(catalog),
         detectors: detectors.detectors,
         rules: detectors.rules,
+        detector_settings: detectors.settings,
         configured,
         named: detectors.names.into_iter().map(|(name, (table, _))| (name, table)).collect(),
         integrations,
@@ -429,6 +430,7 @@ impl<'a> Builder<'a> {
             let Some(built) = self.detector(kind, node, intervals, labels) else { continue };
             all.detectors.extend(built.detector.map(|detector| limit_to_sources(detector, sources)));
             all.rules.insert(kind.clone(), built.rule);
+            all.settings.insert(kind.clone(), node.fingerprint());
             all.kinds.push((built.kind, catalog::Input::Detector));
         }
         all

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use tidegate_event::internal::full;
+use tidegate_event::internal::{Addressee, full};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Origin, Severity};
+use tidegate_router::routing::AddressInputs;
 use tidegate_router::{ISSUE_DIGEST, Integration, Route};
 use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Rate, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
@@ -93,6 +94,35 @@ impl Fields {
         audience::address(&self.declared, &self.render_only(&issue.clone().into(), audience::is_address), destination)
     }
 
+    /// Returns the values of an issue on which its [address](Self::address) depends.
+    pub(crate) fn address_inputs(&self) -> AddressInputs {
+        let sets = || self.routes.iter().map(|(_, templates)| templates).chain([&self.defaults]);
+        let fields = self.declared.iter().filter(|field| audience::is_address(field));
+        let values = fields.flat_map(|field| sets().filter_map(|templates| templates.get(field.key)));
+        let templates: Vec<_> = values.flat_map(Value::templates).filter(|one| one.literal().is_none()).collect();
+        if templates.is_empty() {
+            return AddressInputs::Route;
+        }
+        let labels: Option<Vec<_>> = templates.into_iter().map(FieldTemplate::labels).collect();
+        labels.map_or(AddressInputs::AllLabels, |sets| {
+            AddressInputs::Labels(sets.into_iter().flatten().cloned().collect())
+        })
+    }
+
+    /// Returns the indices of the routes that have responders, their own or those of the integration; `None` for no route.
+    pub(crate) fn routes_with_responders(&self) -> impl Iterator<Item = Option<usize>> {
+        let routes = self.routes.iter().enumerate().map(|(index, (_, templates))| (Some(index), templates));
+        let has_responders = |templates: &FieldTemplates| {
+            let fields = self.declared.iter().filter(|field| audience::is_address(field));
+            let mut values = fields.filter_map(|field| templates.get(field.key).or(self.defaults.get(field.key)));
+            values.any(|value| matches!(value, Value::Tables { tables, .. } if !tables.is_empty()))
+        };
+        routes
+            .chain([(None, &self.defaults)])
+            .filter(move |(_, templates)| has_responders(templates))
+            .map(|(route, _)| route)
+    }
+
     /// Returns the values of the fields with a fixed form, such as the priority.
     pub(crate) fn urgency(&self, issue: &IssueEvent) -> String {
         let values = self.render(&issue.clone().into());
@@ -114,6 +144,7 @@ impl Fields {
             Event::Log(_) | Event::Metric(_) => return FieldValues::new(),
         };
         let route = self.route(&issue);
+        let addressee_route = Addressee::of(&issue).map_or(route, |member| self.route(&member));
         // A digest has the recipients of its members.
         let audience = issue
             .key
@@ -126,7 +157,10 @@ impl Fields {
         let is_rendered = |field: &&Field| {
             if field.selects_recipients { audience.is_none() } else { !is_plain || !field.expected.is_empty() }
         };
-        for Field { key, shape, .. } in self.declared.iter().filter(|field| is_needed(field)).filter(is_rendered) {
+        for field @ Field { key, shape, .. } in
+            self.declared.iter().filter(|field| is_needed(field)).filter(is_rendered)
+        {
+            let route = if audience::is_address(field) { addressee_route } else { route };
             let mut values = route.into_iter().chain([&self.defaults]).filter_map(|templates| templates.get(key));
             fields = values.find_map(|value| value.render(key, &issue, fields.clone())).unwrap_or(fields);
             if matches!((shape, event), (Shape::Mentions { .. }, Event::Issue(_))) {
@@ -152,13 +186,20 @@ impl Fields {
 impl Value {
     /// Returns whether a template has tags. A table of mentions by severity needs none.
     fn has_tags(&self) -> bool {
-        let has_tags = |template: &FieldTemplate| template.literal().is_none();
         match self {
-            Self::Text(template) => has_tags(template),
-            Self::List(templates) => templates.iter().any(has_tags),
-            Self::Map(table) => table.values().any(has_tags),
-            Self::Tables { tables, .. } => tables.iter().flat_map(BTreeMap::values).any(has_tags),
             Self::Mentions(templates) => templates.iter().any(|(_, template)| !template.is_literal()),
+            _ => self.templates().iter().any(|template| template.literal().is_none()),
+        }
+    }
+
+    /// Returns its templates, except those of mentions.
+    fn templates(&self) -> Vec<&FieldTemplate> {
+        match self {
+            Self::Text(template) => vec![template],
+            Self::List(templates) => templates.iter().collect(),
+            Self::Map(table) => table.values().collect(),
+            Self::Tables { tables, .. } => tables.iter().flat_map(BTreeMap::values).collect(),
+            Self::Mentions(_) => Vec::new(),
         }
     }
 

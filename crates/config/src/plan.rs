@@ -21,6 +21,8 @@ pub struct Plan {
     pub(crate) detectors: Vec<Box<dyn Detector>>,
     /// The rules of the detectors in words, by kind.
     pub(crate) rules: BTreeMap<String, String>,
+    /// The hash of the settings of each detector, by kind.
+    pub(crate) detector_settings: BTreeMap<String, u32>,
     /// The detectors that have a section in the file.
     pub(crate) configured: BTreeSet<String>,
     /// The table of each rule and check, by name.
@@ -304,7 +306,8 @@ impl Plan {
 
     /// Returns a router with all components, to which others can be added.
     pub fn into_router(self) -> RouterBuilder {
-        let router = Router::builder().with_enabled_kinds(self.enabled_kinds());
+        let router =
+            Router::builder().with_enabled_kinds(self.enabled_kinds()).with_detector_settings(self.detector_settings);
         let router = router.with_detectors(self.detectors).with_mute_windows(self.mutes);
         let router = if self.alerts.is_some() { router.with_alert_source("alertmanager") } else { router };
         let router = router

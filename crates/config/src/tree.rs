@@ -1,6 +1,7 @@
 //! The parsed file, with the byte range of each key and value.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 
 use toml::Spanned;
@@ -53,6 +54,21 @@ impl PartialEq for Table {
 impl PartialEq for Node {
     fn eq(&self, other: &Self) -> bool {
         self.value == other.value
+    }
+}
+
+impl Node {
+    /// Returns a hash that is the same for equal nodes. It may differ in another build of the program.
+    pub(crate) fn fingerprint(&self) -> u32 {
+        let text = match &self.value {
+            Value::List(items) => format!("{:?}", items.iter().map(Self::fingerprint).collect::<Vec<_>>()),
+            Value::Table(table) => {
+                let entries = table.entries.iter().map(|(key, node)| (&key.name, node.fingerprint()));
+                format!("{:?}", entries.collect::<BTreeMap<_, _>>())
+            }
+            other => format!("{other:?}"),
+        };
+        u32::try_from(BuildHasherDefault::<DefaultHasher>::new().hash_one(text) >> 32).unwrap_or_default()
     }
 }
 

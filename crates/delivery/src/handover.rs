@@ -79,6 +79,11 @@ impl Integration {
         self.address_text(issue).unwrap_or_default().lines().map(Fingerprint::of_text).collect()
     }
 
+    /// Returns the channel or the responders of an issue, one in each line; empty for those of the destination itself.
+    pub(crate) fn selected_address(&self, issue: &IssueEvent) -> String {
+        self.addresses.as_ref().map(|address| address(issue)).unwrap_or_default()
+    }
+
     fn address_text(&self, issue: &IssueEvent) -> Option<String> {
         let selected = self.addresses.as_ref().map(|address| address(issue));
         if !self.profile().has_portable_receipts() {

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
@@ -8,6 +9,19 @@ use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
 type Audiences = dyn Fn(&IssueEvent) -> String + Send + Sync;
+
+/// The values of an issue that select its channel or responders.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum AddressInputs {
+    /// Only its route, because there is no template.
+    #[default]
+    Route,
+    /// A template reads these labels, and possibly values that are no labels.
+    Labels(BTreeSet<Name>),
+    /// A template may read any label.
+    AllLabels,
+}
 
 /// A sink with its name, subscription and policy.
 #[derive(Clone)]
@@ -25,6 +39,9 @@ pub struct Integration {
     /// Returns the audience of an issue, if that differs between issues.
     pub(crate) audiences: Option<Arc<Audiences>>,
     pub(crate) addresses: Option<Arc<Audiences>>,
+    pub(crate) address_inputs: AddressInputs,
+    /// The routes for which responders are configured, as in [`Selection::route`](crate::Selection::route).
+    pub(crate) routes_with_responders: BTreeSet<Option<usize>>,
     pub(crate) urgency: Option<Arc<Audiences>>,
     /// The part of the keys of groups for each route, computed on first use.
     route_ids: OnceLock<Arc<[Name]>>,
@@ -49,6 +66,8 @@ impl Integration {
             audiences: None,
             urgency: None,
             addresses: None,
+            address_inputs: AddressInputs::Route,
+            routes_with_responders: BTreeSet::new(),
             route_ids: OnceLock::new(),
         }
     }
@@ -96,6 +115,22 @@ impl Integration {
     pub fn with_addresses(mut self, address: impl Fn(&IssueEvent) -> String + Send + Sync + 'static) -> Self {
         self.addresses = Some(Arc::new(address));
         self
+    }
+
+    /// Sets the inputs of that function. With a template, only issues with the same address share a group.
+    #[doc(hidden)]
+    pub fn with_address_inputs(self, address_inputs: AddressInputs) -> Self {
+        Self { address_inputs, ..self }
+    }
+
+    /// Sets the routes for which responders are configured, so that an empty address is a mistake. `None`: without routes.
+    #[doc(hidden)]
+    pub fn with_responders_in(self, routes: impl IntoIterator<Item = Option<usize>>) -> Self {
+        Self { routes_with_responders: routes.into_iter().collect(), ..self }
+    }
+
+    pub(crate) fn has_address_template(&self) -> bool {
+        self.address_inputs != AddressInputs::Route
     }
 
     /// Sets a function that describes how urgently the service treats an issue, such as its priority.

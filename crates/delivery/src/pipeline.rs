@@ -262,7 +262,8 @@ impl Pipeline {
         let start = self.chains.start(issue, steps, restarts, now, changes);
         let integration = |step: &Step| recipients[step.recipient].integration();
         let escalation = |step: &Step| {
-            let arrival = arrivals::time_of(self.chains.arrivals(&issue.key), integration(step).name());
+            let arrival = arrivals::find(self.chains.arrivals(&issue.key), integration(step).name());
+            let arrival = arrival.and_then(|arrival| arrival.start(now));
             let is_own = |other: &Step| integration(step).subscription().backs_up(integration(other).subscription());
             (step.recipient, Escalation::new(arrival.map_or(start, |at| at.max(start)), steps, is_own, now))
         };

@@ -19,6 +19,7 @@ pub use self::catalog::{Catalog, FoundNames, Place, PossibleKind, Unknown};
 pub use self::table::{Cluster, Table, Target};
 pub use self::text::{Overview, names};
 pub use self::unmatched::Unmatched;
+pub use crate::integration::AddressInputs;
 use crate::{Integration, Matcher, Matchers, MuteWindow, Route, Selector};
 
 /// A catalog with the settings that select its issues.

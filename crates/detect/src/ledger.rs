@@ -146,6 +146,14 @@ impl Ledger {
         self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
     }
 
+    /// Lets a lower severity apply at once to the open issues of the kinds whose settings have changed.
+    #[doc(hidden)]
+    pub fn follow_new_settings(&mut self, has_changed: impl Fn(&str) -> bool, now: DateTime<Utc>) {
+        for (_, entry) in self.open.iter_mut().filter(|(key, _)| has_changed(key.kind())) {
+            entry.reconfigured_at = Some(now);
+        }
+    }
+
     /// Returns whether an issue has had no finding since [`repeat_open`](Self::repeat_open).
     #[doc(hidden)]
     pub fn has_repeats(&self) -> bool {
@@ -234,6 +242,8 @@ impl Ledger {
                 let mut content = Content::latest(entry);
                 content.saved.source_labels = labels;
                 entry.pending = Some(content);
+                // Labels select the overrides of a detector.
+                entry.reconfigured_at = Some(at);
                 changed.push(key.clone());
             }
         }

@@ -8,7 +8,9 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::facts::ProblemTimes;
-use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Reading, Severity, Stability};
+use crate::{
+    Acknowledgement, GroupContent, Guide, IssueEvent, IssueKey, Labels, Name, Notice, Reading, Severity, Stability,
+};
 
 /// The attachments that are in the JSON form, and so survive a restart.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -30,6 +32,9 @@ pub struct Saved {
     pub incident: Option<Name>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) group: Option<Arc<GroupContent>>,
+    /// The member whose channel or responders a group has, if a template selects them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub addressee: Option<Arc<Addressee>>,
     /// The acknowledgement of the episode.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acknowledgement: Option<Arc<Acknowledgement>>,
@@ -63,6 +68,33 @@ pub struct Saved {
     /// Whether the program that runs the router has raised it. It is only set in a key with labels.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub raised: bool,
+}
+
+/// The values of an issue from which a template selects its channel or responders.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Addressee {
+    key: IssueKey,
+    severity: Severity,
+    summary: String,
+}
+
+impl Addressee {
+    /// Copies the values of a member.
+    pub fn new(member: &IssueEvent) -> Self {
+        Self { key: member.key.clone(), severity: member.severity, summary: member.summary.clone() }
+    }
+
+    /// Returns the addressee of a group as an issue, with the times and the state of the group.
+    pub fn of(group: &IssueEvent) -> Option<IssueEvent> {
+        let Self { key, severity, summary } = group.key.saved().addressee.as_deref()?.clone();
+        Some(IssueEvent { key, severity, summary, ..group.clone() })
+    }
+
+    /// Returns the key of a group with its addressee.
+    pub fn attach(addressee: Option<Arc<Self>>, mut group: IssueKey) -> IssueKey {
+        group.saved_mut().addressee = addressee;
+        group
+    }
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::attachments::{Saved, Transient, WorstState};
+use crate::attachments::{Addressee, Saved, Transient, WorstState};
 use crate::facts::ProblemTimes;
 use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
@@ -278,6 +278,8 @@ struct Wire {
     #[serde(default)]
     group: Option<GroupContent>,
     #[serde(default)]
+    addressee: Option<Addressee>,
+    #[serde(default)]
     acknowledgement: Option<Acknowledgement>,
     #[serde(default)]
     stability: Stability,
@@ -334,6 +336,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             node_address: wire.node_address,
             incident: wire.incident,
             group: wire.group.map(Arc::new),
+            addressee: wire.addressee.map(Arc::new),
             acknowledgement: wire.acknowledgement.map(Arc::new),
             stability: wire.stability,
             notes: wire.notes,

@@ -74,6 +74,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         node_address: None,
         incident: None,
         group: saved.group.as_deref().map(plain_group).map(Arc::new),
+        addressee: None,
         acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
         stability: saved.stability,
         notes: None,

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -60,6 +60,7 @@ pub struct RouterBuilder {
     pub(crate) measured: Vec<Resource>,
     /// The kinds that count for the coverage.
     pub(crate) enabled_kinds: Vec<Name>,
+    pub(crate) detector_settings: BTreeMap<String, u32>,
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
@@ -96,6 +97,7 @@ impl Default for RouterBuilder {
             alert_source: None,
             measured: Vec::new(),
             enabled_kinds: Vec::new(),
+            detector_settings: BTreeMap::new(),
             inhibit_rules: Vec::new(),
             guide: None,
             external_url: None,
@@ -175,6 +177,13 @@ impl RouterBuilder {
     #[doc(hidden)]
     pub fn with_enabled_kinds(mut self, kinds: impl IntoIterator<Item = impl Into<Name>>) -> Self {
         self.enabled_kinds.extend(kinds.into_iter().map(Into::into));
+        self
+    }
+
+    /// Sets the hash of each detector's settings, by kind. If it has changed, a lower severity applies at once.
+    #[doc(hidden)]
+    pub fn with_detector_settings(mut self, hashes: BTreeMap<String, u32>) -> Self {
+        self.detector_settings = hashes;
         self
     }
 

@@ -235,7 +235,9 @@ impl Monitor {
 
     /// Returns the recipients of the built-in alerts; `None` without a catalog, or if the router does not respond.
     pub(crate) async fn routing(&self) -> Option<Overview> {
-        Some(in_time(self.handle.routing_table(self.catalog.clone()?)).await.ok()?.overview(false))
+        let table = in_time(self.handle.routing_table(self.catalog.clone()?)).await.ok()?;
+        // With many clusters, this would delay the alerts.
+        tokio::task::spawn_blocking(move || table.overview(false)).await.ok()
     }
 
     pub(crate) async fn closed_issues(&self) -> Result<Vec<Arc<IssueEvent>>, Refusal> {

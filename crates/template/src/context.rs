@@ -3,7 +3,7 @@ use std::borrow::Cow;
 use chrono::DateTime;
 use minijinja::value::{Serde, Value, merge_maps};
 use serde::Serialize;
-use tidegate_event::internal::desaturate;
+use tidegate_event::internal::{Addressee, desaturate};
 use tidegate_event::{
     EpisodeId, GroupContent, GroupedAlert, IssueEvent, IssueKey, IssueState, Labels, Origin, Reading, Resource,
     Severity,
@@ -15,9 +15,6 @@ use crate::labels::LabelMap;
 pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> Value {
     let map = |labels: &Labels| Value::from_object(LabelMap::new(labels.clone(), stand_in));
     let content = issue.key.group().map_or_else(|| Cow::Owned(group_of_one(issue)), Cow::Borrowed);
-    let is_group = issue.key.origin() == Origin::Group;
-    let group_labels = issue.key.labels().iter().filter(|(name, _)| is_group && !name.starts_with("__"));
-    let group_labels: Labels = group_labels.map(|(name, value)| (name.clone(), value.clone())).collect();
     let alerts_in = |state: IssueState| {
         content.alerts.iter().filter(|one| one.state == state).map(|one| alert(one, map)).collect::<Value>()
     };
@@ -25,7 +22,7 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
         labels => map(&content.labels),
         firing_labels => map(&firing_labels(&content)),
         annotations => map(issue.key.annotations()),
-        group_labels => map(&group_labels),
+        group_labels => map(&group_labels(issue)),
         alerts => content.alerts.iter().map(|one| alert(one, map)).collect::<Value>(),
         firing_alerts => alerts_in(IssueState::Open),
         resolved_alerts => alerts_in(IssueState::Closed),
@@ -35,6 +32,20 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
         limit => number(issue.evidence.first().and_then(|reading| reading.limit)),
     };
     merge_maps([group, Value::from(Serde(Context::new(issue)))])
+}
+
+/// Returns the variables for the channel or the responders. A group has those of its addressee, and its own `group_labels`.
+pub(crate) fn address_variables(issue: &IssueEvent) -> Value {
+    let Some(member) = Addressee::of(issue) else { return variables(issue, None) };
+    let group_labels = Value::from_object(LabelMap::new(group_labels(issue), None));
+    // The last map takes precedence.
+    merge_maps([variables(&member, None), minijinja::context! { group_labels }])
+}
+
+fn group_labels(issue: &IssueEvent) -> Labels {
+    let is_group = issue.key.origin() == Origin::Group;
+    let labels = issue.key.labels().iter().filter(|(name, _)| is_group && !name.starts_with("__"));
+    labels.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Returns the labels that the open alerts share; those of the group if it has none, or lists only some.

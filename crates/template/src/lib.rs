@@ -53,6 +53,7 @@
 
 mod context;
 mod filters;
+mod inputs;
 mod labels;
 mod limits;
 mod patterns;

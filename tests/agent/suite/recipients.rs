@@ -128,3 +128,34 @@ fn check_names_the_nearest_real_value() {
         assert_contains(&output, &[&format!("did you mean {nearest:?}?")]);
     }
 }
+
+/// Returns a file with the clusters `orders` of team `shop` and `billing` without a team, and the `keys` of a pager.
+fn with_pager(keys: &str) -> String {
+    let source = |name: &str| {
+        format!("[[source]]\ntype = 'kurrentdb'\nname = '{name}'\ncluster = '{name}'\nnodes = ['http://{name}:2113']\n")
+    };
+    let pager = "[[integration]]\nname = 'pager'\nsink = 'opsgenie'\napi_key = 'test'\n";
+    format!("{}labels = {{ team = 'shop' }}\n{}{pager}{keys}", source("orders"), source("billing"))
+}
+
+#[test]
+fn empty_responders_are_a_warning() {
+    let responders = |name: &str| format!("responders = [{{ type = 'team', name = \"{name}\" }}]\n");
+    let check = |keys: &str| Site::new(&with_pager(keys)).succeed(&["check"]);
+    let warning = "warning: the responders of pager are empty for alerts of cluster billing, and for those about tidegate itself, so";
+    assert_contains(&check(&responders("{{ labels.team }}")), &[warning]);
+    let in_route =
+        format!("[[integration.route]]\nmatch = 'team=\"shop\"'\n{}[[integration.route]]\n", responders("shop"));
+    for keys in [responders("{{ labels.team | default('ops') }}"), in_route, String::new()] {
+        assert!(!check(&keys).contains("warning:"), "{keys}");
+    }
+}
+
+#[test]
+fn template_can_depend_on_the_kind_and_the_cluster_together() {
+    let name = "{{ 'disks' if kind == 'disk-usage' and labels['cluster'] == 'orders' else 'ops' }}";
+    let output =
+        Site::new(&with_pager(&format!("responders = [{{ type = 'team', name = \"{name}\" }}]"))).succeed(&["check"]);
+    let exceptions: Vec<String> = table(&output).into_iter().filter(|line| line.contains("go to")).collect();
+    assert_eq!(exceptions, ["orders: alerts for disk-usage go to pager (team disks)"]);
+}

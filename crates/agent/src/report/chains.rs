@@ -112,8 +112,8 @@ fn shared_aliases(plan: &Plan, resources: &[&Resource]) -> String {
         let mut steps: Vec<_> = integrations.iter().filter_map(|one| Some((one, one.select(&issue).ok()?))).collect();
         steps.sort_by_key(|(_, selection)| selection.timing.escalate_after);
         let mut creators = HashMap::new();
-        for (one, selection) in steps {
-            let alert = (one.sink().profile().destination(), one.group_key(&selection));
+        for (one, _) in steps {
+            let alert = (one.sink().profile().destination(), one.group_of(&issue));
             let creator = *creators.entry(alert).or_insert(one.name());
             if creator != one.name() {
                 pairs.insert((creator, one.name()));

@@ -5,11 +5,13 @@ use std::fmt::Write as _;
 
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::event::Name;
 use tidegate::event::internal::SETTING_UNUSABLE;
 use tidegate::router::LISTENER_UNAVAILABLE;
 use tidegate::router::routing::{Cluster, FoundNames, Routing, Table, names};
 use tidegate::sinks::console::escape;
 
+use crate::failure::Failure;
 use crate::report::chains;
 
 /// The kinds that need an optional setting, so that a file need not route them.
@@ -25,6 +27,18 @@ impl<'a> RoutingReport<'a> {
     pub(crate) fn new(plan: &'a Plan) -> Self {
         let routing = plan.routing();
         Self { plan, table: routing.table(), routing }
+    }
+
+    /// Returns `plan` with a text about it. It uses another thread, because a large table would delay the alerts and the lease.
+    pub(crate) async fn in_background(
+        plan: Plan,
+        write: impl FnOnce(&RoutingReport<'_>) -> String + Send + 'static,
+    ) -> Result<(Plan, String), Failure> {
+        let work = move || {
+            let text = write(&RoutingReport::new(&plan));
+            (plan, text)
+        };
+        tokio::task::spawn_blocking(work).await.map_err(|error| Failure::failed(&error))
     }
 
     /// Returns the table. `verbose` names all clusters and kinds.
@@ -56,6 +70,7 @@ impl<'a> RoutingReport<'a> {
         // A wrong cluster is the likely cause of lost issues, and has its warning already.
         if self.detects() && !unmatched.iter().any(|one| one.is_empty_scope) {
             text += &self.lost();
+            text += &self.unowned();
             text += &chains::warnings(plan, &self.routing.distinct_resources().collect::<Vec<_>>());
         }
         // An imported file keeps the past intervals of Alertmanager.
@@ -72,12 +87,36 @@ impl<'a> RoutingReport<'a> {
         !self.plan.is_node_agent() || self.plan.detectors().next().is_some()
     }
 
+    fn has_loose_resource(&self) -> bool {
+        self.plan.sources().iter().flat_map(ConfiguredSource::resources).any(|one| one.cluster.is_none())
+    }
+
+    /// Returns a warning for each integration whose configured responders are empty for some alerts.
+    fn unowned(&self) -> String {
+        let has_loose_resource = self.has_loose_resource();
+        let describe = |(integration, clusters): (&Name, &BTreeSet<Cluster>)| {
+            let named: Vec<_> = clusters.iter().filter(|cluster| matches!(cluster, Cluster::Named(_))).collect();
+            let noun = if named.len() == 1 { "cluster" } else { "clusters" };
+            let subjects = [
+                (!named.is_empty()).then(|| format!("of {noun} {}", names(named))),
+                (has_loose_resource && clusters.contains(&Cluster::None)).then(|| "without a cluster".to_owned()),
+                clusters.contains(&Cluster::Agent).then(|| "about tidegate itself".to_owned()),
+            ];
+            let subjects =
+                subjects.into_iter().flatten().reduce(|first, next| format!("{first}, and for those {next}"))?;
+            Some(warning(&format!(
+                "the responders of {integration} are empty for alerts {subjects}, so these may page nobody; add a default \
+                 to the template, as in {{{{ labels.team | default('ops') }}}}"
+            )))
+        };
+        self.table.unowned().filter_map(describe).collect()
+    }
+
     /// Returns the warnings about kinds that are lost at every severity. Clusters with the same kinds share one.
     fn lost(&self) -> String {
         let mut subjects = Vec::new();
         let mut clusters: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
-        let has_loose_resource =
-            self.plan.sources().iter().flat_map(ConfiguredSource::resources).any(|one| one.cluster.is_none());
+        let has_loose_resource = self.has_loose_resource();
         for (cluster, mut kinds) in self.table.lost() {
             kinds.retain(|kind| !OPTIONAL_KINDS.contains(kind));
             match cluster {

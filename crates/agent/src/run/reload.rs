@@ -287,7 +287,7 @@ impl Reloader {
             certificate::check_expiry(tls.as_ref())?;
         }
         let components = summary::components(&plan, summary::Detail::All);
-        let routing = describe_routing(handle, before, &plan).await.map_err(|error| Failure::failed(&error))?;
+        let (plan, routing) = describe_routing(handle, before, plan).await?;
         let schedule = schedule(&plan);
         check_stores(handle, self.term.as_ref()).await?;
         let mut applied = Vec::new();
@@ -424,11 +424,13 @@ impl Reloader {
 }
 
 /// Lists the changed recipients, the acknowledged issues that move, and the warnings.
-async fn describe_routing(handle: &Handle, before: &ConfigFile, plan: &Plan) -> Result<String, RouterError> {
-    let running = handle.routing_table(Arc::clone(&before.catalog)).await?;
-    let moves = moves::acknowledged(handle, plan).await?;
-    let routing = RoutingReport::new(plan);
-    Ok(routing.changes("The recipients have changed:", &running) + &moves + &routing.warnings(&FoundNames::new()))
+async fn describe_routing(handle: &Handle, before: &ConfigFile, plan: Plan) -> Result<(Plan, String), Failure> {
+    let running = handle.routing_table(Arc::clone(&before.catalog)).await.map_err(|error| Failure::failed(&error))?;
+    let moves = moves::acknowledged(handle, &plan).await.map_err(|error| Failure::failed(&error))?;
+    let write = move |routing: &RoutingReport<'_>| {
+        routing.changes("The recipients have changed:", &running) + &moves + &routing.warnings(&FoundNames::new())
+    };
+    RoutingReport::in_background(plan, write).await
 }
 
 /// Completes when the watched file has changed.

@@ -43,7 +43,7 @@ fn value(section: &Section<'_>, field: &Field) -> Option<Value> {
     let compile = |source: &String| {
         let template =
             FieldTemplate::new(field.key, source).map_err(|error| section.refuse_at(field.key, error)).ok()?;
-        Some(template.with_external_url(&section.external_url))
+        Some(template.with_external_url(&section.external_url).with_address(crate::audience::is_address(field)))
     };
     let compile_table = |table: &Table| -> Option<TemplateTable> {
         table.iter().map(|(name, source)| Some((name.clone(), compile(source)?))).collect()

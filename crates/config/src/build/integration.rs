@@ -118,7 +118,10 @@ impl Builder<'_> {
         integration = integration.with_urgency(move |issue| all_fields.urgency(issue));
         if fields.has_addresses() {
             let (fields, destination) = (Arc::clone(&fields), integration.profile().destination().clone());
-            integration = integration.with_addresses(move |issue| fields.address(issue, &destination));
+            integration = integration
+                .with_address_inputs(fields.address_inputs())
+                .with_responders_in(fields.routes_with_responders())
+                .with_addresses(move |issue| fields.address(issue, &destination));
         }
         if fields.has_audiences() {
             integration = integration.with_audiences(move |issue| fields.audience(issue));

@@ -22,6 +22,8 @@ pub(super) struct NamedDetectors {
     pub(super) detectors: Vec<Box<dyn Detector>>,
     /// The rules in words, by name.
     pub(super) rules: BTreeMap<String, String>,
+    /// The hash of each section, by name.
+    pub(super) settings: BTreeMap<String, u32>,
     pub(super) kinds: Vec<(PossibleKind, Input)>,
     /// The table and the line of each rule and check.
     pub(super) names: BTreeMap<String, (&'static str, usize)>,
@@ -33,6 +35,7 @@ impl NamedDetectors {
     pub(super) fn add(&mut self, section: &Section<'_>, detector: Box<dyn Detector>, check: Option<String>) {
         self.kinds.push(catalog::named(section, check));
         self.rules.insert(section.name.clone(), section.rule.take());
+        self.settings.insert(section.name.clone(), section.node.fingerprint());
         self.detectors.push(detector);
     }
 }

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use chrono::DateTime;
 use serde::Deserialize;
 use tidegate_config::{Config, Registry};
+use tidegate_event::internal::Addressee;
 use tidegate_event::{
     EpisodeId, Event, GroupContent, IssueEvent, IssueKey, IssueState, Labels, Notification, Origin, Resource, Severity,
 };
@@ -225,4 +226,15 @@ fn route_with_min_severity_has_its_values_for_any_word_of_that_severity() {
     for (severity, priority) in [(Severity::Critical, "P1"), (Severity::Error, "P4")] {
         assert_eq!(fields(keys, alert(severity, &[("severity", "page")])).text("priority"), Some(priority));
     }
+}
+
+#[test]
+fn channel_of_a_group_is_that_of_its_addressee_with_the_labels_of_the_group() {
+    let member = alert(Severity::Error, &[("team", "DB"), ("site", "eu")]);
+    let content = GroupContent::new(Labels::from_iter([("site", "eu")]), 2, Vec::new());
+    let key = IssueKey::new(Origin::GROUP_KIND, Resource::new()).with_labels(Labels::from_iter([("site", "eu")]));
+    let key = Addressee::attach(Some(Arc::new(Addressee::new(&member))), key.with_group(content));
+    let keys = "channel = '{{ kind }}-{{ labels.team | lower }}-{{ group_labels.site }}'\nclass = '{{ kind }}{{ labels.team }}'";
+    let fields = fields(keys, IssueEvent { key, ..member });
+    assert_eq!([fields.text("channel"), fields.text("class")], [Some("Slow-db-eu"), Some(Origin::GROUP_KIND)]);
 }

@@ -1,9 +1,10 @@
-//! Gives a recipient its whole `escalate_after` if an edit routes an old issue to it.
+//! Gives a recipient its whole `escalate_after` if an edit routes an old issue to it, or its own mute ends.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Name, time};
+use tidegate_event::{IssueEvent, time};
 
+use super::HoldReason;
 use super::recipient::{Path, Recipient};
 use crate::handover::RecipientId;
 use crate::lane::Fingerprint;
@@ -14,9 +15,18 @@ pub(super) struct Arrival {
     recipient: RecipientId,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     responders: Vec<Fingerprint>,
-    /// The time of the edit; `None` if the recipient has had the issue without one.
+    /// The time of the edit or the end of the mute; `None` if the recipient has had the issue without these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) at: Option<DateTime<Utc>>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_muted: bool,
+}
+
+impl Arrival {
+    /// Returns the earliest time from which the recipient's `escalate_after` counts.
+    pub(super) fn start(&self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        if self.is_muted { Some(now) } else { self.at }
+    }
 }
 
 /// Returns the arrivals for the present `paths`. `has_changed`: the issue is new or has another severity, which explains new
@@ -42,13 +52,19 @@ pub(super) fn update(
                 && known.recipient.shares_destination(&id)
         };
         let known = before.iter().filter(|known| known.recipient.is_same(&id) || keeps_responder(known));
+        let is_muted = matches!(path.hold, Some(HoldReason::Mute(_)));
+        let released_at = if let Some(HoldReason::Delay(end)) = path.hold { end } else { now };
         let at = match known.max_by_key(|known| known.recipient == id) {
+            Some(known) if known.is_muted && !is_muted => Some(released_at),
             Some(known) => known.at,
-            None if has_changed || recipient.is_upgraded() => time_of(before, &id.integration),
+            None if has_changed || recipient.is_upgraded() => {
+                find(before, &id.integration).and_then(|it| it.start(now))
+            }
             None => Some(now),
         };
         // The clock may have been set back.
-        arrivals.push(Arrival { recipient: id, responders, at: at.map(|at| time::truncate(at.min(now))) });
+        let at = at.map(|at| time::truncate(at.min(released_at)));
+        arrivals.push(Arrival { recipient: id, responders, at, is_muted });
     }
     // A program may not have added all integrations again yet.
     let is_absent = |known: &&Arrival| {
@@ -58,11 +74,6 @@ pub(super) fn update(
     let absent: Vec<Arrival> = before.iter().filter(is_absent).cloned().collect();
     arrivals.extend(absent);
     arrivals
-}
-
-/// Returns when an edit has routed the issue to an integration.
-pub(super) fn time_of(arrivals: &[Arrival], integration: &Name) -> Option<DateTime<Utc>> {
-    find(arrivals, integration)?.at
 }
 
 pub(super) fn find<'a>(arrivals: &'a [Arrival], integration: &str) -> Option<&'a Arrival> {

@@ -5,11 +5,12 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{is_subsiding, steady_times};
 use tidegate_event::{IssueEvent, Severity};
+use tidegate_sink::Keeps;
 
 use crate::lane::{Fingerprint, Outbox, Purpose, Received};
 use crate::{Timing, later};
 
-/// The shortest time between two pages of a group for the rises of its members.
+/// The shortest time between two pages of a group for the rises of its members. By default, it applies to a new critical one too.
 const RISE_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The present state of an issue or a group.
@@ -40,8 +41,7 @@ pub(super) enum Situation {
 pub(super) enum News {
     /// A member has joined.
     Member {
-        /// Whether a pager must page again, because it may have an acknowledgement that tidegate cannot see.
-        must_page: bool,
+        is_critical: bool,
         /// The latest time for its message, so that it comes before the next step.
         deadline: Option<DateTime<Utc>>,
     },
@@ -53,7 +53,10 @@ pub(super) enum News {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     update_interval: Duration,
+    /// The wait of a new critical member without `group_interval`.
+    critical_interval: Duration,
     can_edit: bool,
+    is_pager: bool,
 }
 
 /// The next delivery, and when it is due. That can be in the past.
@@ -66,10 +69,16 @@ pub(super) struct Decision {
 impl Limits {
     pub(super) fn of(outbox: &Outbox, timing: &Timing, is_group: bool) -> Self {
         let profile = outbox.profile();
-        let update_interval = outbox.policy().update_interval.unwrap_or(profile.update_interval());
+        let configured = outbox.policy().update_interval;
+        let update_interval = configured.unwrap_or(profile.update_interval());
         // The end of a member is an update for such a service. Alertmanager collects those for `group_interval`.
         let collects = timing.group_interval.filter(|_| is_group && profile.has_whole_groups());
-        Self { update_interval: update_interval.max(collects.unwrap_or_default()), can_edit: profile.can_edit() }
+        Self {
+            update_interval: update_interval.max(collects.unwrap_or_default()),
+            critical_interval: configured.unwrap_or(update_interval.min(RISE_INTERVAL)),
+            can_edit: profile.can_edit(),
+            is_pager: profile.keeps() == Keeps::Alerts,
+        }
     }
 }
 
@@ -138,10 +147,13 @@ pub(super) fn decide(
 /// Returns the message about a change of the members.
 fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
     let next_rise = received.raised_at.map_or(now, |at| after(at, RISE_INTERVAL, now));
-    let News::Member { must_page, deadline } = news else {
+    let News::Member { is_critical, deadline } = news else {
         return Decision { purpose: Purpose::RaiseMember, at: next_rise };
     };
-    let at = after(received.notified_at, timing.group_interval.unwrap_or(limits.update_interval), now);
+    let interval = if is_critical { limits.critical_interval } else { limits.update_interval };
+    let at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
+    // A pager may have an acknowledgement that tidegate cannot see.
+    let must_page = is_critical && limits.is_pager;
     let (purpose, at) =
         if must_page { (Purpose::RaiseMember, at.max(next_rise)) } else { (Purpose::AnnounceMember, at) };
     Decision { purpose, at: by_deadline(at, deadline) }

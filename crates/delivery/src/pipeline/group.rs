@@ -7,16 +7,15 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{ProblemTimes, map_times, set_times, set_within_limit};
+use tidegate_event::internal::{Addressee, ProblemTimes, map_times, saved, set_times, set_within_limit};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
-use tidegate_sink::Keeps;
 
 use super::decide::{
     Decision, News, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due,
 };
 use super::ends::Ends;
 use super::group_text::Capacity;
-use super::listings::{Listing, Listings};
+use super::listings::Listings;
 use super::members::{Members, Response};
 use super::thread::{Placement, Sending, Thread, advance};
 use super::{Due, Effects, as_issue, closes, group_text};
@@ -34,8 +33,8 @@ pub(super) struct Group {
     /// The last event; `None` until the first message is due.
     pub(super) last: Option<IssueEvent>,
     pub(super) ends: Ends,
-    /// The members that have moved out since the last decision, with their former listings.
-    departed: Vec<(IssueKey, Listing)>,
+    /// The latest member with the channel or the responders of the group, if a template selects them.
+    addressee: Option<Arc<Addressee>>,
     /// Whether the destination tracks each member.
     pub(super) is_whole: bool,
     /// The time of the next message, unless that is due already.
@@ -60,7 +59,7 @@ impl Group {
             listings: Listings::default(),
             last: None,
             ends: Ends::default(),
-            departed: Vec::new(),
+            addressee: None,
             is_whole: false,
             due: None,
             first_due: None,
@@ -72,7 +71,8 @@ impl Group {
 
     /// Continues an open group after a restart. Its members follow with the next run.
     pub(super) fn resume(last: IssueEvent) -> Self {
-        Self { last: Some(last.clone()), ..Self::new(last.key, Timing::default()) }
+        let addressee = saved(&last.key).addressee.clone();
+        Self { last: Some(last.clone()), addressee, ..Self::new(last.key, Timing::default()) }
     }
 
     /// Returns whether nothing is left of it.
@@ -89,9 +89,11 @@ impl Group {
             effects.changes.extend(self.listings.expire(&issue.key));
         }
         self.listings.follow(issue, &mut effects.changes);
-        effects
-            .changes
-            .extend(placement.address.and_then(|address| self.listings.set_address(&issue.key, address, is_held)));
+        // After a fall of its severity, a member stays although it has another address.
+        if let Some(address) = placement.address.filter(|address| self.listings.fits(&issue.key, *address)) {
+            effects.changes.extend(self.listings.set_address(&issue.key, address));
+            self.addressee = placement.has_address_template.then(|| Arc::new(Addressee::new(issue)));
+        }
         let keeps_end = placement.is_unannounced && !placement.is_held && self.members.has_reportable_end(&issue.key);
         let before = self.members.remove(&issue.key);
         self.members.insert(event, placement);
@@ -257,7 +259,7 @@ impl Group {
         Situation::Open {
             severity,
             first_due: by_deadline(self.first_due.filter(|_| self.last.is_none()).unwrap_or(now), deadline),
-            news: self.news(received, deadline, outbox),
+            news: self.news(received, deadline),
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovered: self.members.are_recovered(),
@@ -266,15 +268,13 @@ impl Group {
     }
 
     /// Returns how the firing members differ from the event `received`.
-    fn news(&self, received: u32, deadline: Option<DateTime<Utc>>, outbox: &Outbox) -> Option<News> {
+    fn news(&self, received: u32, deadline: Option<DateTime<Utc>>) -> Option<News> {
         if self.listings.has_rise(&self.members, received) {
             return Some(News::Rise);
         }
         let mut new = self.listings.new_members(&self.members, received).peekable();
         new.peek()?;
-        let is_pager = outbox.profile().keeps() == Keeps::Alerts;
-        let must_page = is_pager && new.any(|member| member.severity == Severity::Critical);
-        Some(News::Member { must_page, deadline })
+        Some(News::Member { is_critical: new.any(|member| member.severity == Severity::Critical), deadline })
     }
 
     /// Returns the response to the members of the last event, which are all held.
@@ -337,7 +337,8 @@ impl Group {
         let capacity = Capacity::new(self.is_whole);
         let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
-        let event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
+        let key = Addressee::attach(self.addressee.clone(), content.key);
+        let event = IssueEvent::new(key, episode, content.severity, content.summary, now);
         let mut event = event.with_acknowledgement(self.members.acknowledgement().cloned());
         event.cause = content.cause;
         event.remedy = content.remedy;

@@ -13,6 +13,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 use super::group::Group;
 use super::listings::Listing;
 use super::members::Members;
+use super::select::share_route;
 use super::thread::Placement;
 use super::timers::Timers;
 use super::{Effects, OpenDeliveries, OpenDelivery, as_issue, group_text};
@@ -46,7 +47,7 @@ impl Groups {
     }
 
     /// Assigns the groups to the present routes. An open group whose route has changed continues as the group that its
-    /// members would join now, if that has the same labels.
+    /// members would join now, if that has the same labels. It keeps its address.
     pub(super) fn assign(&mut self, integration: &Integration, ledger: &Ledger) {
         self.by_identity.clear();
         for (id, group) in &mut self.all {
@@ -55,7 +56,7 @@ impl Groups {
             group.identity = if group_text::is_digest(&group.key) {
                 Some(integration.digest_key(group.key.annotations().value(Integration::AUDIENCE).map(|text| &**text)))
             } else {
-                integration.has_route_of(&group.key).then(|| group.key.clone())
+                integration.can_form(&group.key).then(|| group.key.clone())
             };
             self.by_identity.extend(group.identity.clone().map(|identity| (identity, id)));
         }
@@ -63,7 +64,11 @@ impl Groups {
             // A member that has ended can return, so its key stands in for its event.
             let stand_in = |key: &IssueKey| Some(IssueEvent { key: key.clone(), ..group.last.clone()? });
             let members = group.listings.keys().filter_map(|key| ledger.find(key).cloned().or_else(|| stand_in(key)));
-            let mut identities = members.filter_map(|member| integration.group_key(&integration.select(&member).ok()?));
+            let listed = group.listings.address();
+            let mut identities = members.filter_map(|member| {
+                integration
+                    .group_at(&integration.select(&member).ok()?, listed.or_else(|| integration.address_of(&member)))
+            });
             let has_same_labels =
                 |identity: &IssueKey| group_text::group_labels(identity) == group_text::group_labels(&group.key);
             let identity = identities.find(has_same_labels).filter(|identity| !self.by_identity.contains_key(identity));
@@ -172,30 +177,30 @@ impl Groups {
     pub(super) fn put(
         &mut self,
         event: &Arc<Event>,
-        identity: Option<IssueKey>,
+        identity: Option<&IssueKey>,
         placement: &Placement,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
         let Some(issue) = as_issue(event) else { return };
-        let routed = identity.as_ref().and_then(|identity| self.by_identity.get(identity)).copied();
+        let routed = identity.and_then(|identity| self.by_identity.get(identity)).copied();
         let current = self.of_member.get(&issue.key).copied();
+        let shares_route = |own: &IssueKey| identity.is_some_and(|identity| share_route(own, identity));
         let stays = issue.is_closed() || self.lists(&issue.key);
         let id = match (current.filter(|_| stays), routed, identity) {
             (None, ..) if issue.is_closed() => return,
             (Some(id), ..) | (None, Some(id), _) => id,
-            (None, None, Some(identity)) => self.add(identity, placement.timing),
+            (None, None, Some(identity)) => self.add(identity.clone(), placement.timing),
             (None, None, None) => return self.remove(&issue.key),
         };
         if current != Some(id) {
             self.remove(&issue.key);
         }
         self.marked.insert(id);
-        // A member that only stays here may have the times of another route.
-        let is_routed = routed == Some(id) || current != Some(id);
         let group = &mut self.all[id];
         group.is_whole = self.is_whole;
-        if is_routed || group.identity.is_none() {
+        // A member that only stays here may have the times of another route.
+        if current != Some(id) || group.identity.as_ref().is_none_or(shares_route) {
             group.timing = placement.timing;
         }
         if issue.is_closed() {

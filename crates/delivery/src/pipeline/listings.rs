@@ -34,8 +34,8 @@ pub(super) struct Listing {
     /// The channel or the responders that the member has selected. Earlier versions did not save them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) address: Option<Address>,
-    /// Its address before an edit, if it has stayed in the alert because `group_by` mixes recipients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The address of the alert in a record of an earlier version, if `address` is another one.
+    #[serde(default, skip_serializing)]
     pub(super) moved_from: Option<Address>,
     /// When the member has ended. Its own record has that.
     #[serde(skip)]
@@ -75,13 +75,7 @@ impl Listing {
         } else {
             self.severity_in(accepted).map(|shown| (sequence, shown))
         };
-        Self {
-            severity,
-            previous,
-            address: self.address,
-            moved_from: self.moved_from,
-            ..Self::new(self.group, member.episode, self.since)
-        }
+        Self { severity, previous, address: self.address, ..Self::new(self.group, member.episode, self.since) }
     }
 
     pub(super) fn is_in(&self, sequence: u32) -> bool {
@@ -170,12 +164,20 @@ impl Listings {
         }
     }
 
-    /// Records the present address of a member, unless a lower severity or a hold keeps it at another one.
-    pub(super) fn set_address(&mut self, member: &IssueKey, address: Address, is_held: bool) -> Option<Change> {
+    /// Returns whether a member is not listed with other recipients than those of `address`.
+    pub(super) fn fits(&self, member: &IssueKey, address: Address) -> bool {
+        self.all.get(member).and_then(|listing| listing.address).is_none_or(|listed| listed.hash == address.hash)
+    }
+
+    /// Records the address of a listed member.
+    pub(super) fn set_address(&mut self, member: &IssueKey, address: Address) -> Option<Change> {
         let listing = self.all.get_mut(member)?;
-        let has_risen = !is_held && listing.severity < Some(address.severity);
-        let is_there = has_risen || listing.address.is_none_or(|saved| saved.hash == address.hash);
-        (is_there && listing.address.replace(address) != Some(address)).then(|| listing.save())
+        (listing.address.replace(address) != Some(address)).then(|| listing.save())
+    }
+
+    /// Returns the address of the alert; `None` before its first message.
+    pub(super) fn address(&self) -> Option<Address> {
+        self.all.values().find_map(|listing| listing.address)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&IssueKey, &Listing)> {

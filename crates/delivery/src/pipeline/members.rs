@@ -153,10 +153,6 @@ impl Members {
         self.addresses.get(key).copied()
     }
 
-    pub(super) fn is_deselected(&self, key: &IssueKey) -> bool {
-        self.deselected.contains(key)
-    }
-
     /// Holds the members that the integration no longer selects, so that a new alert does not list them.
     pub(super) fn hold_deselected(&mut self) {
         let placement = Placement { is_held: true, is_deselected: true, ..Placement::default() };

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tidegate_event::internal::Addressee;
 use tidegate_event::{IssueEvent, IssueState};
 
 use super::group_text::{self, Capacity};
@@ -16,9 +17,9 @@ impl Integration {
     /// # Errors
     /// The rule that excludes the first issue, as text for people.
     pub fn preview(&self, first: &IssueEvent, others: &[IssueEvent]) -> Result<IssueEvent, &'static str> {
-        let Some(key) = self.group_key(&self.select(first)?) else { return Ok(first.clone()) };
-        let is_member =
-            |issue: &&IssueEvent| self.select(issue).is_ok_and(|found| self.group_key(&found).as_ref() == Some(&key));
+        self.select(first)?;
+        let Some(key) = self.group_of(first) else { return Ok(first.clone()) };
+        let is_member = |issue: &&IssueEvent| self.group_of(issue).as_ref() == Some(&key);
         let mut members = Members::default();
         let mut ended = Vec::new();
         for issue in [first].into_iter().chain(others.iter().filter(is_member)) {
@@ -30,7 +31,7 @@ impl Integration {
         }
         let content = group_text::describe(&key, &members, &ended, Capacity::new(false));
         Ok(IssueEvent {
-            key: content.key,
+            key: Addressee::attach(self.has_address_template().then(|| Arc::new(Addressee::new(first))), content.key),
             state: if members.is_empty() { IssueState::Closed } else { IssueState::Open },
             severity: content.severity,
             summary: content.summary,

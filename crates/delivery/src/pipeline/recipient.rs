@@ -315,6 +315,7 @@ impl<'a> Recipient<'a> {
             recipients,
             is_deselected: !path.is_selected,
             address: path.address,
+            has_address_template: self.integration.has_address_template(),
         };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
@@ -328,7 +329,7 @@ impl<'a> Recipient<'a> {
         if placement.holds_member() && self.state.groups.delivery(issue, &self.lane.outbox).accepted.is_some() {
             effects.held_members.push((issue.key.clone(), self.integration.name().clone()));
         }
-        self.state.groups.put(event, path.identity, &placement, now, effects);
+        self.state.groups.put(event, path.identity.as_ref(), &placement, now, effects);
         if issue.is_closed() && self.lane.digest().contains(&issue.episode) {
             self.lane.outbox.drop_episode(&issue.key, issue.episode, now);
         }

@@ -119,6 +119,7 @@ impl SavedGroups {
         self.changes.extend(saved.group.listings.forget(&member.key));
         let ended_at = member.is_closed().then_some(member.at);
         listing.ended_at = ended_at;
+        listing.address = listing.moved_from.take().or(listing.address);
         if listing.severity.is_none() {
             listing.severity = Some(member.severity);
             self.changes.push(listing.save());
@@ -164,6 +165,7 @@ impl SavedGroups {
             if group_text::is_digest(&saved.group.key) && saved.group.listings.keys().next().is_none() {
                 list_digest(&mut saved.group, lane, ledger, &mut self.changes);
             }
+            saved.group.unify_addresses(integration, &mut self.changes);
             // A member that has returned is open.
             saved.ended.retain(|event| as_issue(event).is_some_and(|member| ledger.find(&member.key).is_none()));
             state.ended.extend(saved.ended);

@@ -5,16 +5,19 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
-use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
+use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource, Severity};
 
 use super::decide::{first_due, was_due};
 use super::is_group;
-use crate::lane::hash;
+use crate::handover::Address;
+use crate::lane::{Fingerprint, hash};
 use crate::mute::is_about_tidegate;
 use crate::{ALERT_GROUP, ISSUE_DIGEST, Integration, Policy, Route, Subscription, Timing, alert_key, later};
 
 /// The label of a group with the hash of its destination and route.
 const GROUP: &str = "__group__";
+/// The label of a group with the hash of its channel or responders, if a template selects them.
+const RECIPIENT: &str = "__recipient__";
 
 /// How an integration receives an issue.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,9 +62,37 @@ impl Integration {
     /// Returns the key of the group of a selected issue; `None` if it is sent on its own.
     ///
     /// It depends on the destination, the filters, the matchers and the `group_by` of the route, and the values. The name of
-    /// the integration and the position of the route can change.
+    /// the integration and the position of the route can change. If a template selects the channel or the responders, each
+    /// recipient has its own group, whose key has one more label.
     pub fn group_key(&self, selection: &Selection) -> Option<IssueKey> {
         Some(group_key(selection.group.as_ref()?, &self.route_id(selection.route)))
+    }
+
+    /// Returns the key of the group that a new issue would join; `None` if it is sent on its own, or not at all.
+    #[doc(hidden)]
+    pub fn group_of(&self, issue: &IssueEvent) -> Option<IssueKey> {
+        let selection = self.select(issue).ok().filter(|selection| selection.group.is_some())?;
+        self.group_at(&selection, self.address_of(issue))
+    }
+
+    /// Returns the key of the group of a selected issue with this address.
+    pub(super) fn group_at(&self, selection: &Selection, address: Option<Address>) -> Option<IssueKey> {
+        let key = self.group_key(selection)?;
+        let Some(address) = address.filter(|_| self.has_address_template()) else { return Some(key) };
+        let recipient = address.hash.map_or("default".to_owned(), |hash| Fingerprint::name(Some(hash)));
+        let labels = key.labels().iter().map(|(name, value)| (name.clone(), value.clone()));
+        Some(alert_key(ALERT_GROUP.into(), labels.chain([(RECIPIENT.into(), recipient.into())]).collect()))
+    }
+
+    /// Returns whether the present routes can give a group this key.
+    pub(super) fn can_form(&self, group: &IssueKey) -> bool {
+        self.has_route_of(group) && group.labels().value(RECIPIENT).is_some() == self.has_address_template()
+    }
+
+    /// Returns whether an issue would belong to a digest with a higher severity.
+    pub(super) fn may_have_fallen_from(&self, digest: &IssueKey, issue: &IssueEvent) -> bool {
+        let mut higher = Severity::ALL.into_iter().filter(|severity| *severity > issue.severity);
+        higher.any(|severity| self.digest_of(&IssueEvent { severity, ..issue.clone() }) == *digest)
     }
 
     /// Returns the key of the digest for an issue beyond `new_issues_per_minute`. Each audience has its own.
@@ -109,6 +140,11 @@ pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<N
         Name::from(format!("{:016x}", hash(&text) >> 64))
     };
     subscription.routes().iter().chain([&Route::default()]).map(id).collect()
+}
+
+/// Returns whether two groups belong to the same route.
+pub(super) fn share_route(one: &IssueKey, other: &IssueKey) -> bool {
+    one.labels().value(GROUP) == other.labels().value(GROUP)
 }
 
 fn group_key(values: &Labels, route_id: &Name) -> IssueKey {

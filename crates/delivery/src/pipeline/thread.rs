@@ -11,6 +11,7 @@ use crate::lane::{Outbox, Purpose};
 
 /// The results of the earlier stages for one issue in one integration.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Placement {
     pub(crate) timing: Timing,
     /// Whether it has a [hold](super::HoldReason) before the check for duplicates.
@@ -27,6 +28,8 @@ pub(crate) struct Placement {
     pub(crate) is_deselected: bool,
     /// Its channel or responders, if it is selected and the sink has any.
     pub(crate) address: Option<Address>,
+    /// Whether a template selects them.
+    pub(crate) has_address_template: bool,
 }
 
 impl Placement {

@@ -1,5 +1,6 @@
 //! The recipients of each kind of issue in each cluster.
 
+mod addresses;
 mod build;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +11,7 @@ use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{IssueEvent, Name, Severity, figure};
 
-use crate::{Integration, MuteWindow};
+use crate::{Integration, MuteWindow, Selection};
 
 /// The recipients of all built-in alerts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +21,9 @@ pub struct Table {
     pub(super) notes: BTreeSet<String>,
     /// The scheduled mutes and the inhibitions, which hold alerts only at times.
     pub(super) holds: BTreeSet<String>,
+    /// The clusters with an issue whose configured responders are empty, by integration.
+    #[serde(default)]
+    pub(super) unowned: BTreeMap<Name, BTreeSet<Cluster>>,
 }
 
 /// The owner of some issues.
@@ -77,20 +81,28 @@ impl Target {
         integrations: impl IntoIterator<Item = &'a Integration>,
         windows: &[MuteWindow],
     ) -> Vec<Self> {
-        let target = |integration: &Integration| {
-            let after = integration.select(issue).ok()?.timing.escalate_after;
+        let steps = Self::steps(issue, integrations, windows);
+        steps.iter().map(|(one, selection)| Self::new(one, selection, one.selected_address(issue))).collect()
+    }
+
+    fn new(integration: &Integration, selection: &Selection, address: String) -> Self {
+        Self { after: selection.timing.escalate_after, integration: integration.name().clone(), address }
+    }
+
+    /// Like [`all`](Self::all), without rendering the addresses.
+    fn steps<'a>(
+        issue: &IssueEvent,
+        integrations: impl IntoIterator<Item = &'a Integration>,
+        windows: &[MuteWindow],
+    ) -> Vec<(&'a Integration, Selection)> {
+        let is_muted = |integration: &Integration| {
             let mut permanent = windows.iter().filter(|window| window.schedule().is_permanent());
-            if permanent
-                .any(|window| window.matcher().holds_episode(issue, &issue.label_view(), Some(integration.name())))
-            {
-                return None;
-            }
-            let address = integration.addresses.as_ref().map(|address| address(issue)).unwrap_or_default();
-            Some(Self { after, integration: integration.name().clone(), address })
+            permanent.any(|window| window.matcher().holds_episode(issue, &issue.label_view(), Some(integration.name())))
         };
-        let mut targets: Vec<Self> = integrations.into_iter().filter_map(target).collect();
-        targets.sort();
-        targets
+        let selected = integrations.into_iter().filter_map(|one| Some((one, one.select(issue).ok()?)));
+        let mut steps: Vec<_> = selected.filter(|(one, _)| !is_muted(one)).collect();
+        steps.sort_by_key(|(one, selection)| (selection.timing.escalate_after, one.name()));
+        steps
     }
 
     /// Lists sorted recipients, such as `slack; pagerduty after 15 min`.
@@ -115,6 +127,11 @@ impl Table {
     pub fn targets(&self, cluster: &Cluster, kind: &str, severity: Severity) -> Option<&[Target]> {
         let row = self.rows.iter().find(|row| row.clusters.contains(cluster))?;
         Some(row.outcome(&Subject { kind: kind.into(), only: String::new() })?.targets.get(&severity)?)
+    }
+
+    /// Returns each integration with the clusters for which its configured responders are empty.
+    pub fn unowned(&self) -> impl Iterator<Item = (&Name, &BTreeSet<Cluster>)> {
+        self.unowned.iter()
     }
 
     /// Returns each cluster with the kinds that no integration selects, on any node and at any severity.

@@ -23,6 +23,8 @@ pub(super) struct Entry {
     pub(super) pending: Option<Content>,
     /// The severity of the findings and since when it is lower than that of the issue.
     pub(super) lower: Option<(Severity, DateTime<Utc>)>,
+    /// When the settings of its detector have changed, until that has lowered its severity.
+    pub(super) reconfigured_at: Option<DateTime<Utc>>,
     /// Whether the issue opened soon after it had closed.
     pub(super) is_unstable: bool,
     /// Since when the problem of an unstable issue is gone, with the cause of the close.
@@ -45,6 +47,7 @@ impl Entry {
             emitted_at,
             pending: None,
             lower: None,
+            reconfigured_at: None,
             is_unstable,
             gone,
             has_recovered: false,
@@ -66,6 +69,7 @@ impl Entry {
         }
         self.acknowledgement_offset += step;
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
+        self.reconfigured_at.iter_mut().for_each(|at| *at += step);
         self.gone.iter_mut().for_each(|(since, _)| *since += step);
     }
 
@@ -113,8 +117,13 @@ impl Entry {
 
     /// Keeps the severity of the issue until that of the findings has been lower for some time.
     pub(super) fn with_steady_severity(&mut self, content: Content, at: DateTime<Utc>) -> Content {
+        // A detector can need several measurements to arrive at the severity of its new settings.
+        let is_falling = content.severity < self.last.severity;
+        if self.reconfigured_at.take_if(|_| is_falling).is_some_and(|since| at - since < LOWER_AFTER) {
+            return content;
+        }
         let since = self.lower.map_or(at, |(_, since)| since);
-        self.lower = (content.severity < self.last.severity).then_some((content.severity, since));
+        self.lower = is_falling.then_some((content.severity, since));
         let is_kept = self.lower.is_some() && !self.is_lower(at);
         Content { severity: if is_kept { self.last.severity } else { content.severity }, ..content }
     }

@@ -147,6 +147,17 @@ impl Issues {
         })
     }
 
+    /// Records the hashes of the detectors' settings. The open issues of a changed detector follow its new severities at once.
+    pub(super) fn apply_settings(&mut self, settings: BTreeMap<String, u32>) -> Effects {
+        if settings == self.catalog.settings {
+            return Effects::default();
+        }
+        let has_changed = |kind: &str| settings.get(kind) != self.catalog.settings.get(kind);
+        self.ledger.follow_new_settings(has_changed, self.clock.now());
+        self.catalog.settings = settings;
+        Effects::of_changes([self.save_catalog()])
+    }
+
     /// Closes the issues of retired resources, restores the alerts, and records whether the state is shared now.
     pub(super) async fn resume(&mut self, state: &dyn StateStore) -> Result<Effects, RouterError> {
         let now = self.clock.now();

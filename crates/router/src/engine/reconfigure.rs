@@ -22,7 +22,7 @@ impl Engine {
 
     pub(super) async fn replace_integration(&mut self, integration: Integration) -> Result<(), RouterError> {
         let save = self.next_save(integration.name());
-        let effects = self.integrations.replace(integration.clone(), save, self.issues.latest()).await?;
+        let effects = Box::pin(self.integrations.replace(integration.clone(), save, self.issues.latest())).await?;
         self.apply(effects);
         self.record_integration(&integration);
         Ok(())

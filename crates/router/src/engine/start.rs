@@ -76,6 +76,8 @@ impl Engine {
         engine.storage.add(changes);
         let effects = engine.issues.resume(&*stores.state).await?;
         engine.apply(effects);
+        let effects = engine.issues.apply_settings(parts.detector_settings);
+        engine.apply(effects);
         if !engine.is_takeover {
             engine.storage.add_later(deletions);
         }

@@ -136,7 +136,7 @@ async fn snapshot_explains_the_hold_and_a_rise_restarts_the_time() {
 #[tokio::test(start_paused = true)]
 async fn muted_issue_escalates_after_its_mute_unless_it_is_acknowledged() {
     for settings in single_and_grouped() {
-        for (acknowledges, expected) in [(false, vec!["20 open"]), (true, vec![])] {
+        for (acknowledges, expected) in [(false, vec!["35 open"]), (true, vec![])] {
             let chain = Chain::new(settings.clone());
             let router = run(chain.router()).await;
             submit(&router, &[&lasting(&chain.world, "a")]).await;
@@ -147,7 +147,7 @@ async fn muted_issue_escalates_after_its_mute_unless_it_is_acknowledged() {
             if acknowledges {
                 acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
             }
-            skip(600).await;
+            skip(1_500).await;
             assert_eq!(chain.timeline(&chain.pager), expected);
         }
     }

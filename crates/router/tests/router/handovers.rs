@@ -203,24 +203,6 @@ async fn group_gets_its_own_id_whether_the_former_integration_stays_or_is_remove
 }
 
 #[tokio::test(start_paused = true)]
-async fn member_of_a_mixed_group_moves_when_the_others_have_ended() {
-    let (world, sink) = (World::new(), MockSink::new("chat"));
-    let chat = Integration::new("ops", sink.clone(), grouped(issues_and_notifications()));
-    let router = run(world.router().with_integration(chat.clone().with_addresses(|_| "a".to_owned()))).await;
-    router.publish(world.level("a", 0.9)).await;
-    router.publish(world.level("b", 0.9)).await;
-    skip(600).await;
-    let first = last(&sink).episode;
-    let by_node = |issue: &IssueEvent| issue.key.resource().node.as_deref().unwrap_or_default().to_owned();
-    router.handle.replace(chat.with_addresses(by_node)).await.expect("valid");
-    skip(600).await;
-    assert_eq!(last(&sink).episode, first);
-    router.publish(world.level("a", 0.1)).await;
-    wait(60).await;
-    assert!(last(&sink).episode != first && !last(&sink).is_closed());
-}
-
-#[tokio::test(start_paused = true)]
 async fn new_default_channel_moves_no_pinned_or_excluded_alert() {
     let chat = |channel| {
         MockSink::with(Profile::new(channel).with_credentials([&Secret::literal("a")]).with_portable_receipts())

@@ -19,6 +19,7 @@ mod essentials;
 mod evidence;
 mod failing_detectors;
 mod feed;
+mod group_recipients;
 mod handle;
 mod handovers;
 mod intake;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, Event, IssueKey, Notice, Severity, time};
-use tidegate_router::{Health, InhibitRule, Integration, Mute, MuteMatcher, Policy, RouteSettings};
+use tidegate_router::{Health, InhibitRule, Integration, Mute, MuteMatcher, Policy, RouteSettings, RouterBuilder};
 use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::{Change, Space, StateStore};
 use tokio::time::Instant;
@@ -243,10 +243,13 @@ async fn each_audience_has_a_digest_and_a_member_follows_its_audience() {
     let limited = integration("chat", &chat).with_policy(Policy::new().with_new_issues_per_minute(1));
     let limited = limited.with_audiences(|issue| issue.severity.to_string());
     let router = run(world.router().with_integration(limited)).await;
-    for (node, severity) in [("a", Severity::Warning), ("b", Severity::Warning), ("c", Severity::Critical)] {
+    for (node, severity) in [("a", Severity::Critical), ("b", Severity::Warning), ("c", Severity::Critical)] {
         raise(&router, node, severity).await;
     }
     raise(&router, "b", Severity::Critical).await;
+    // A fall moves nothing.
+    raise(&router, "c", Severity::Warning).await;
+    skip(660).await;
     let digests = chat.calls().into_iter().skip(1).filter_map(|call| {
         let Event::Issue(digest) = &*call.batch[0].event else { return None };
         let text = if digest.is_moved() { "moved" } else { &digest.summary };
@@ -257,6 +260,7 @@ async fn each_audience_has_a_digest_and_a_member_follows_its_audience() {
         "critical: 1 more issue is open",
         "critical: 2 more issues are open",
         "warning: moved",
+        "critical: 2 more issues are open",
     ];
     assert_eq!(digests.collect::<Vec<_>>(), expected);
 }
@@ -335,5 +339,61 @@ async fn group_has_the_current_remedy_for_lost_events() {
         router.handle.raise(IssueKey::new("events-lost", resource("b")), details).await.expect("valid");
         skip(1_800).await;
         assert_eq!(&*last(&chat).remedy, remedy);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn critical_alert_has_a_free_call_while_warnings_await_their_confirmation() {
+    let (world, slow) = (World::new(), MockSink::with(Profile::new("pager").with_concurrency(4)));
+    slow.always(Response::Late(Duration::from_secs(25)));
+    let router = run(world.router().with_integration(integration("pager", &slow))).await;
+    for node in 0..8 {
+        raise(&router, &node.to_string(), Severity::Warning).await;
+    }
+    assert_eq!(slow.calls().len(), 3);
+    raise(&router, "down", Severity::Critical).await;
+    assert_eq!(last(&slow).severity, Severity::Critical);
+    wait(100).await;
+    assert_eq!(slow.accepted().len(), 9);
+}
+
+#[tokio::test(start_paused = true)]
+async fn step_counts_from_the_end_of_its_own_mute_also_after_a_restart() {
+    let (world, start) = (World::new(), Instant::now());
+    let [chat, backup, manager] = ["chat", "backup", "manager"].map(MockSink::new);
+    let builder = || {
+        let steps = [with_settings("backup", &backup, after(15)), with_settings("manager", &manager, after(30))];
+        steps
+            .into_iter()
+            .fold(world.router().with_integration(integration("chat", &chat)), RouterBuilder::with_integration)
+    };
+    let router = run(builder()).await;
+    mute(&world, &router, MuteMatcher::new().with_integration("backup"), 60).await;
+    raise(&router, "a", Severity::Warning).await;
+    skip(3_900).await;
+    router.crash().await;
+    let _router = run(builder()).await;
+    skip(3_600).await;
+    assert_eq!([&chat, &backup, &manager].map(|sink| timeline(sink, start)), [["0 open"], ["75 open"], ["30 open"]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lower_severity_applies_at_once_only_after_its_settings_have_changed() {
+    for (hashes, expected) in [([1, 2], Severity::Critical), ([2, 1], Severity::Warning)] {
+        let (world, chat) = (World::new(), MockSink::new("chat"));
+        let builder = |hashes: [u32; 2]| {
+            let settings = ["level", "other"].map(String::from).into_iter().zip(hashes).collect();
+            world.router().with_detector_settings(settings).with_integration(integration("chat", &chat))
+        };
+        let router = run(builder([1, 1])).await;
+        router.publish(world.level("a", 0.99)).await;
+        router.stop().await;
+        let router = run(builder(hashes)).await;
+        for level in [0.99, 0.9] {
+            wait(15).await;
+            router.publish(world.level("a", level)).await;
+        }
+        wait(1).await;
+        assert_eq!(router.handle.snapshot().await.expect("it runs").issues[0].severity, expected);
     }
 }

@@ -95,7 +95,7 @@ impl Alert {
         let receiver = |integration: &Integration| {
             let selection = integration.select(&alert.issue).ok()?;
             let group = selection.group.as_ref().unwrap_or(key.labels()).clone();
-            Some(Receiver { name: integration.name().clone(), group, key: integration.group_key(&selection) })
+            Some(Receiver { name: integration.name().clone(), group, key: integration.group_of(&alert.issue) })
         };
         let mut receivers: Vec<Receiver> = integrations.iter().filter_map(receiver).collect();
         if receivers.is_empty() {

@@ -1,11 +1,14 @@
 //! The templates of a sink's [fields](tidegate_sink::Field).
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, Name};
 
 use super::{TemplateError, TextTemplate};
+use crate::context::address_variables;
+use crate::inputs;
 
 /// The template of one value.
 #[derive(Debug, Clone)]
@@ -13,6 +16,8 @@ pub struct FieldTemplate {
     name: &'static str,
     source: Source,
     is_valid: fn(&str) -> bool,
+    is_address: bool,
+    labels: Option<BTreeSet<Name>>,
 }
 
 #[derive(Debug, Clone)]
@@ -27,12 +32,25 @@ impl FieldTemplate {
     /// # Errors
     /// Those of [`TextTemplate::new`].
     pub fn new(name: &'static str, source: &str) -> Result<Self, TemplateError> {
+        let labels = inputs::labels(source);
         let source = if ["{{", "{%", "{#"].iter().any(|tag| source.contains(tag)) {
             Source::Compiled(Box::new(TextTemplate::new(name, source)?))
         } else {
             Source::Literal(source.trim().to_owned())
         };
-        Ok(Self { name, source, is_valid: |_| true })
+        Ok(Self { name, source, is_valid: |_| true, is_address: false, labels })
+    }
+
+    /// Sets whether it selects a channel or a responder. For a group, it then has the variables of a member.
+    #[doc(hidden)]
+    pub fn with_address(self, is_address: bool) -> Self {
+        Self { is_address, ..self }
+    }
+
+    /// Returns the names of the labels that can change its result for a single issue; `None` if any label can.
+    #[doc(hidden)]
+    pub fn labels(&self) -> Option<&BTreeSet<Name>> {
+        self.labels.as_ref()
     }
 
     /// Accepts only the results that pass `is_valid`.
@@ -78,7 +96,9 @@ impl FieldTemplate {
         let log = |error: &TemplateError| {
             tracing::warn!(issue = issue.key.id(), %error, "a template failed; using the default");
         };
-        Some(template.render(issue).inspect_err(log).ok()?.trim().to_owned())
+        let text =
+            if self.is_address { template.render_with(issue, address_variables) } else { template.render(issue) };
+        Some(text.inspect_err(log).ok()?.trim().to_owned())
     }
 }
 

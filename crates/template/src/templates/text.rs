@@ -1,8 +1,9 @@
+use minijinja::Value;
 use tidegate_event::IssueEvent;
 
 use super::{Problem, TemplateError, Templates, describe};
 use crate::context::variables;
-use crate::limits;
+use crate::worker;
 
 /// A template for one text of a sink, such as a value in the body of a request.
 ///
@@ -36,8 +37,17 @@ impl TextTemplate {
     /// # Errors
     /// If the template fails with the values of this issue.
     pub fn render(&self, issue: &IssueEvent) -> Result<String, TemplateError> {
-        let render = || self.templates.environment.get_template(self.name)?.render(variables(issue, None));
-        let text = limits::on_large_stack(|| render().map_err(|error| describe(&error)));
+        self.render_with(issue, |issue| variables(issue, None))
+    }
+
+    pub(super) fn render_with(
+        &self,
+        issue: &IssueEvent,
+        variables: fn(&IssueEvent) -> Value,
+    ) -> Result<String, TemplateError> {
+        let (name, environment, issue) = (self.name, self.templates.environment.clone(), issue.clone());
+        let render = move || environment.get_template(name)?.render(variables(&issue));
+        let text = worker::run(move || render().map_err(|error| describe(&error)));
         let text = text.unwrap_or_else(|cause| Err(Problem { line: None, cause }));
         text.map_err(|problem| TemplateError::new(self.name, &problem))
     }

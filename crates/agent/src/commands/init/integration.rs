@@ -80,8 +80,9 @@ impl Integration {
 /// Returns the names of the sinks that `init` offers, separated by commas.
 pub(super) fn sink_names(registry: &Registry) -> String {
     let mut names: Vec<_> = registry.setups().map(|(sink, _)| sink).collect();
-    if names.contains(&JIRA_SINK) {
-        names.push(JIRA_NAMES[0]);
+    // Jira Service Management comes first, because Opsgenie shuts down.
+    if let Some(index) = names.iter().position(|name| *name == JIRA_SINK) {
+        names.insert(index, "jsm (Jira Service Management)");
     }
     names.join(", ")
 }

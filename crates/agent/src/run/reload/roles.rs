@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use tidegate::config::Plan;
 use tidegate::router::Handle;
+use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
 use tidegate::status::{Bound, Notifications, Standby};
 use tokio::time::sleep;
 
 use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::failure::Failure;
+use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::configuration::bind_failure;
 use crate::run::control::Responder;
@@ -132,6 +134,8 @@ impl Reloader {
     async fn reload_standby(&mut self, cause: Cause) -> Result<(Bound, String), Failure> {
         let (file, plan) = self.read(cause)?;
         let changed = self.file.as_ref().map(|before| file.changes_since(before)).unwrap_or_default();
+        let (plan, warnings) =
+            RoutingReport::in_background(plan, |routing| routing.warnings(&FoundNames::new())).await?;
         let tls = certificate::read(&plan)?;
         let is_renewed = tls != self.tls;
         if is_renewed {
@@ -145,7 +149,7 @@ impl Reloader {
         let mut text =
             changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, summary::Detail::All));
         summary::certificate(&mut text, tls.as_ref().filter(|_| is_renewed));
-        text.push_str(&summary::warnings(&plan));
+        text.push_str(&warnings);
         self.integrations.configure(&file);
         (self.file, self.tls) = (Some(file), tls);
         Ok((self.step_down()?, text))

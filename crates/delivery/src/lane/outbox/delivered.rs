@@ -203,8 +203,8 @@ impl Fingerprint {
         Self(u64::try_from(hash(text) >> 64).unwrap_or_default())
     }
 
-    /// Returns a text for the ID of a delivery.
-    pub(super) fn name(fingerprint: Option<Self>) -> String {
+    /// Returns a text for an ID.
+    pub(crate) fn name(fingerprint: Option<Self>) -> String {
         fingerprint.map_or_else(String::new, |Self(hash)| format!("{hash:x}"))
     }
 }

@@ -71,12 +71,17 @@ impl Queue {
         self.ranks.iter().filter_map(|rank| Some(rank.range(last..).next()?.due)).min()
     }
 
-    /// Removes and returns the next turn that is due and whose entry is `ready`.
-    pub(super) fn pop(&mut self, now: DateTime<Utc>, is_ready: impl Fn(usize) -> bool) -> Option<Turn> {
+    /// Removes and returns the next turn that is due, has at least the severity `lowest`, and whose entry is ready.
+    pub(super) fn pop(
+        &mut self,
+        now: DateTime<Utc>,
+        lowest: Severity,
+        is_ready: impl Fn(usize) -> bool,
+    ) -> Option<Turn> {
         let first = |rank: &BTreeSet<Turn>| {
             rank.iter().take_while(|turn| turn.due <= now).find(|turn| is_ready(turn.entry)).copied()
         };
-        let mut firsts = self.ranks.iter().rev().filter_map(first);
+        let mut firsts = self.ranks[rank(lowest)..].iter().rev().filter_map(first);
         let highest = firsts.next()?;
         let streak = if self.streak.0 == highest.rank { self.streak.1 } else { 0 };
         let (turn, streak) = match firsts.min() {

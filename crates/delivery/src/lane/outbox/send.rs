@@ -5,16 +5,20 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{to_moved, to_plain, without_text};
-use tidegate_event::{Event, IssueEvent, Notice};
+use tidegate_event::{Event, IssueEvent, Notice, Severity};
 use tidegate_sink::Delivery;
 
 use super::entry::Entry;
+use super::queue::rank;
 use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting};
 use crate::Subscription;
 use crate::lane::{Admission, Gate, Stamp, Ticket};
 
 /// How long a call with several requests should take at most. A more severe event waits for its end.
 const LONGEST_CALL: Duration = Duration::from_millis(100);
+
+/// One in this many concurrent calls is reserved for critical alerts, because a call can wait long for its confirmation.
+const RESERVED_SHARE: usize = 4;
 
 /// The next step of a lane.
 #[derive(Debug)]
@@ -29,6 +33,7 @@ pub enum Next {
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) began: DateTime<Utc>,
+    is_critical: bool,
     /// With their entries.
     pub(super) deliveries: Vec<(usize, Delivery)>,
 }
@@ -55,10 +60,13 @@ impl Outbox {
             Admission::Closed => return Next::Wait(None),
         };
         self.limit_new(now);
+        let (lowest, mut is_critical) = (self.lowest_severity(), false);
         let mut deliveries = Vec::new();
         while deliveries.len() < most
-            && let Some(turn) = self.queue.pop(now, |id| self.saving.allows(&self.entries[id], durable, unsaved))
+            && let Some(turn) =
+                self.queue.pop(now, lowest, |id| self.saving.allows(&self.entries[id], durable, unsaved))
         {
+            is_critical |= turn.rank == rank(Severity::Critical);
             let entry = &self.entries[turn.entry];
             self.saving.sent_unsaved.extend(entry.issue().filter(|_| !entry.is_saved(durable)).cloned());
             deliveries.extend(self.prepare(turn.entry, now).map(|delivery| (turn.entry, delivery)));
@@ -70,8 +78,16 @@ impl Outbox {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         let batch = deliveries.iter().map(|(id, delivery)| self.for_sink(*id, delivery, scope)).collect();
-        self.calls.insert(ticket, Call { began: now, deliveries });
+        self.calls.insert(ticket, Call { began: now, is_critical, deliveries });
         Next::Deliver(ticket, batch)
+    }
+
+    /// Returns the lowest severity for which a call is free.
+    fn lowest_severity(&self) -> Severity {
+        let all = self.profile.concurrency();
+        let unreserved = all - all / RESERVED_SHARE;
+        let is_full = self.calls.values().filter(|call| !call.is_critical).count() >= unreserved;
+        if is_full { Severity::Critical } else { Severity::Info }
     }
 
     /// Returns a delivery as the sink gets it.

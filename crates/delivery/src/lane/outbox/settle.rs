@@ -46,7 +46,7 @@ impl Outbox {
         now: DateTime<Utc>,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
-        let Some(Call { began, deliveries }) = self.calls.remove(&ticket) else { return changes };
+        let Some(Call { began, deliveries, .. }) = self.calls.remove(&ticket) else { return changes };
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);

@@ -2,7 +2,6 @@
 //!
 //! The limit is in the outbox because it counts real sends.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -10,12 +9,13 @@ use tidegate_event::{EpisodeId, Origin};
 
 use super::Outbox;
 use super::entry::Entry;
+use super::queue::Turn;
 use crate::ISSUE_DIGEST;
 
 #[derive(Debug, Default)]
 pub(super) struct Storm {
-    /// When the new issues of the last minute were sent.
-    sent: VecDeque<DateTime<Utc>>,
+    /// When the new issues of the last minute were sent, each with its rank.
+    sent: VecDeque<(DateTime<Utc>, usize)>,
     /// The episodes in the digest.
     pub(super) digest: BTreeSet<EpisodeId>,
 }
@@ -29,22 +29,21 @@ impl Outbox {
     /// Counts a delivery if it is the first one of an issue.
     pub(super) fn count_new(&mut self, id: usize, now: DateTime<Utc>) {
         if self.policy.new_issues_per_minute.is_some() && is_new(&self.entries[id]) {
-            self.storm.sent.push_back(now);
+            self.storm.sent.push_back((now, self.entries[id].rank()));
         }
     }
 
-    /// Moves the new issues beyond the limit into the digest, the least severe ones first.
+    /// Moves the new issues beyond the limit into the digest. For each, only those with the same or a higher severity count.
     pub(super) fn limit_new(&mut self, now: DateTime<Utc>) {
         let Some(limit) = self.policy.new_issues_per_minute else { return };
-        while self.storm.sent.pop_front_if(|at| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
-        let due = self.queue.due(now).map(|turn| turn.entry);
-        let mut new: Vec<usize> = due.filter(|id| is_new(&self.entries[*id])).collect();
-        let room = limit.saturating_sub(self.storm.sent.len());
-        if new.len() <= room {
-            return;
-        }
-        new.sort_by_key(|id| Reverse(self.entries[*id].head().map(|(_, waiting)| waiting.stamp().severity)));
-        for id in new.split_off(room) {
+        while self.storm.sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
+        let new = self.queue.due(now).filter(|turn| is_new(&self.entries[turn.entry]));
+        let is_beyond = |(earlier, turn): &(usize, &Turn)| {
+            earlier + self.storm.sent.iter().filter(|(_, rank)| *rank >= turn.rank).count() >= limit
+        };
+        let beyond: Vec<usize> =
+            new.enumerate().skip_while(|new| !is_beyond(new)).map(|(_, turn)| turn.entry).collect();
+        for id in beyond {
             let Some(episode) = self.entries[id].head_mut() else { continue };
             episode.delivered.in_digest = true;
             episode.pending = None;

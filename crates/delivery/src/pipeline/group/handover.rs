@@ -5,12 +5,15 @@ use std::mem::take;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::to_moved;
-use tidegate_event::{IssueEvent, IssueKey};
+use tidegate_event::{IssueEvent, IssueKey, Severity};
+use tidegate_sink::Keeps;
+use tidegate_store::Change;
 
 use super::Group;
 use crate::Integration;
 use crate::handover::Address;
 use crate::lane::Outbox;
+use crate::pipeline::listings::Listing;
 use crate::pipeline::{Effects, group_text};
 
 impl Group {
@@ -30,22 +33,41 @@ impl Group {
         let has_risen = listing.severity < Some(member.severity);
         if group_text::is_digest(&self.key) {
             let has_audience = |key: &IssueKey| key.annotations().value(Integration::AUDIENCE).is_some();
-            let has_other_audience = has_audience(&self.key) && identity.is_some_and(has_audience);
+            let has_other_audience = has_audience(&self.key)
+                && identity.is_some_and(has_audience)
+                && !self.identity.as_ref().is_some_and(|digest| integration.may_have_fallen_from(digest, member));
             return identity != self.identity.as_ref() && (has_risen || has_other_audience);
         }
+        let has_other_address = address.is_some_and(|address| !self.listings.fits(&member.key, address));
         // A service that tracks each member has its labels, and would count the move as a resolution.
-        has_risen && !self.is_whole && !group_text::fits(&self.key, member)
+        has_risen && (has_other_address || (!self.is_whole && !group_text::fits(&self.key, member)))
     }
 
     /// Removes a member that needs another alert.
     pub(in crate::pipeline) fn move_out(&mut self, member: &IssueKey, effects: &mut Effects) {
-        self.departed.extend(self.listings.get(member).map(|listing| (member.clone(), *listing)));
         effects.changes.extend(self.listings.forget(member));
         self.leave(member);
         self.ends.set_moved(true);
     }
 
-    /// Ends the alert if it has the wrong recipients for all members. They start the next one.
+    /// Lists all members at the address of the alert. Earlier versions let a group have members of several recipients.
+    pub(in crate::pipeline) fn unify_addresses(&mut self, integration: &Integration, changes: &mut Vec<Change>) {
+        let Some(last) = self.last.as_ref().filter(|_| has_several_addresses(self.listings.values())) else { return };
+        // The alert was sent when the group reached its severity. A pager gets a new one for each critical member.
+        let starts = self.listings.values().filter(|one| one.severity == Some(last.severity)).map(|one| one.since);
+        let is_replaced = last.severity == Severity::Critical && integration.profile().keeps() == Keeps::Alerts;
+        let sent = if is_replaced { starts.max() } else { starts.min() }.unwrap_or(last.sequence);
+        let listed = || self.listings.in_event(sent).map(|(_, listing)| listing);
+        let shared = listed().find_map(|listing| listing.address).filter(|_| !has_several_addresses(listed()));
+        let Some(Address { hash, .. }) = shared.or_else(|| integration.address_of(last)) else { return };
+        let moved =
+            |(member, listing): (&IssueKey, &Listing)| Some((member.clone(), Address { hash, ..listing.address? }));
+        for (member, address) in self.listings.iter().filter_map(moved).collect::<Vec<_>>() {
+            changes.extend(self.listings.set_address(&member, address));
+        }
+    }
+
+    /// Ends the alert if its members have other recipients now. They start the next one.
     pub(super) fn hand_over(
         &mut self,
         outbox: &mut Outbox,
@@ -53,17 +75,8 @@ impl Group {
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
-        let departed = take(&mut self.departed);
-        if self.last.is_some() && self.is_superseded() {
+        if self.is_superseded() {
             return self.restart(outbox, random, now, effects);
-        }
-        // If `group_by` mixes recipients, a member returns to the same alert. That is no news.
-        for (member, mut listing) in departed.into_iter().filter(|(member, _)| self.members.contains(member)) {
-            listing.moved_from = listing.moved_from.or(listing.address);
-            listing.address = self.members.address(&member);
-            effects.changes.push(listing.save());
-            self.listings.restore(member.clone(), listing);
-            self.members.find_firing(&member).into_iter().for_each(|issue| self.listings.mark_severity(issue));
         }
         if self.ends.has_moved() && self.lists_open_member() {
             self.ends.set_moved(false);
@@ -74,17 +87,14 @@ impl Group {
         }
     }
 
+    /// Returns whether the last open member has moved out, or an edit has given the group's new members another address.
     fn is_superseded(&self) -> bool {
-        let Some(first) = self.members.firing().find(|member| !self.members.is_deselected(&member.key)) else {
-            return self.ends.has_moved() && !self.lists_open_member();
-        };
-        let Some(address) = self.members.address(&first.key) else { return false };
-        self.listings.iter().all(|(member, listing)| {
-            let needs_alert = self.members.find_firing(member).is_some() && !self.members.is_deselected(member);
-            let former = listing.moved_from.or(listing.address.filter(|_| !needs_alert));
-            let can_follow = !needs_alert || listing.address.is_some_and(|own| own.hash == address.hash);
-            can_follow && former.is_some_and(|former| former.hash != address.hash)
-        })
+        let Some(last) = &self.last else { return false };
+        let mut new = self.listings.new_members(&self.members, last.sequence);
+        let present =
+            new.find_map(|member| self.members.address(&member.key).filter(|_| !self.listings.contains(&member.key)));
+        let is_elsewhere = |present: Address| self.listings.address().is_some_and(|listed| listed.hash != present.hash);
+        present.is_some_and(is_elsewhere) || (self.ends.has_moved() && !self.lists_open_member())
     }
 
     fn lists_open_member(&self) -> bool {
@@ -103,4 +113,9 @@ impl Group {
         self.members = members;
         self.reset_times();
     }
+}
+
+fn has_several_addresses<'a>(listings: impl Iterator<Item = &'a Listing>) -> bool {
+    let mut hashes = listings.filter_map(|listing| Some(listing.address?.hash));
+    hashes.next().is_some_and(|first| hashes.any(|other| other != first))
 }

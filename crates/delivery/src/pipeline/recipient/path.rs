@@ -18,7 +18,7 @@ pub(in crate::pipeline) struct Path {
     pub(super) identity: Option<IssueKey>,
     pub(super) is_grouped: bool,
     pub(super) address: Option<Address>,
-    pub(super) hold: Option<HoldReason>,
+    pub(in crate::pipeline) hold: Option<HoldReason>,
     /// The note about its mute, if the sink shows such notes.
     pub(super) mute: Option<Name>,
 }
@@ -57,7 +57,7 @@ impl Recipient<'_> {
         } else if self.lane.has_issue(&issue.key, issue.episode) {
             return Some(Path { address, ..Path::new(selection, false) });
         } else {
-            integration.group_key(&selection)
+            integration.group_at(&selection, address)
         };
         if !issue.is_closed() {
             self.state.groups.follow_route(issue, identity.as_ref(), address, integration, effects);

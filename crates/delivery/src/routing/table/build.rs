@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::internal::Part;
-use tidegate_event::{Labels, Name, Severity};
+use tidegate_event::{Name, Severity};
 
+use super::addresses::{Rendered, Sample, Samples};
 use super::{Cluster, Outcome, Row, Subject, Table, Target, most_common};
-use crate::routing::example::Example;
 use crate::routing::variants::{Variant, is_named, variants};
 use crate::routing::{Class, Place, PossibleKind, Routing};
 use crate::{Integration, Matcher, Matchers};
@@ -19,8 +19,15 @@ struct Trial<'a> {
     integrations: Vec<&'a Integration>,
 }
 
-/// An issue for one route of an integration whose channel or responders may have a template.
-type Sample<'a> = (&'a Integration, &'a PossibleKind, &'a Labels, Severity);
+/// The outcome of an issue for all places of a class, without the addresses.
+struct Draft {
+    subject: Subject,
+    /// Whether it is a variant for one node.
+    names_node: bool,
+    outcome: Outcome,
+    /// The index of the sample for each target, in the order of the outcome.
+    samples: Vec<usize>,
+}
 
 impl<'a> Routing<'a> {
     /// Returns the recipients of all issues in the catalog.
@@ -44,23 +51,30 @@ impl<'a> Routing<'a> {
         let (values, conditions) = (self.catalog.values(), self.conditions().collect::<Vec<_>>());
         let mut results: Vec<Entries> = Vec::new();
         let mut clusters: BTreeMap<Cluster, Vec<(usize, &Place)>> = BTreeMap::new();
+        let mut unowned: BTreeMap<Name, BTreeSet<Cluster>> = BTreeMap::new();
+        let mut rendered = Rendered::default();
         for class in &self.classes {
             let trial = self.trial(class, &conditions, &values, &mut notes);
-            let samples = if class.places.len() > 1 { self.samples(&trial, class.first) } else { Vec::new() };
+            let mut samples = Samples::default();
+            let drafts: Vec<Draft> = (trial.issues.iter())
+                .map(|(kind, variant)| self.draft(kind, variant, class.first, &trial.integrations, &mut samples))
+                .collect();
             let mut by_addresses = BTreeMap::new();
             for place in &class.places {
-                let result = *by_addresses.entry(self.addresses(&samples, place)).or_insert_with(|| {
-                    results.push(self.evaluate(&trial, place));
+                let named = || place.resource.cluster.clone().map_or(Cluster::None, Cluster::Named);
+                let cluster = if place.is_agent { Cluster::Agent } else { named() };
+                let addresses = samples.addresses(self.catalog, place, &mut rendered);
+                for integration in samples.without_responders(&addresses) {
+                    unowned.entry(integration.clone()).or_default().insert(cluster.clone());
+                }
+                let result = *by_addresses.entry(addresses).or_insert_with_key(|addresses| {
+                    results.push(entries(&drafts, addresses));
                     results.len() - 1
                 });
-                let named = || place.resource.cluster.clone().map_or(Cluster::None, Cluster::Named);
-                clusters
-                    .entry(if place.is_agent { Cluster::Agent } else { named() })
-                    .or_default()
-                    .push((result, place));
+                clusters.entry(cluster).or_default().push((result, place));
             }
         }
-        Table { rows: rows(clusters, &results), notes, holds: self.holds() }
+        Table { rows: rows(clusters, &results), notes, holds: self.holds(), unowned }
     }
 
     /// `values`: the configured values of each label.
@@ -111,61 +125,64 @@ impl<'a> Routing<'a> {
         Trial { issues, integrations: self.alert_integrations().filter(may_select).collect() }
     }
 
-    /// Returns the issues that show whether a template gives the places of a class different recipients.
-    fn samples<'t>(&self, trial: &'t Trial<'_>, place: &Place) -> Vec<Sample<'t>> {
-        let mut samples = BTreeMap::new();
-        for integration in trial.integrations.iter().filter(|one| one.audiences.is_some()) {
-            for (kind, Variant { names, .. }) in &trial.issues {
-                let example = self.catalog.example(kind, place, names);
-                for severity in kind.severities_of(&example.labels) {
-                    let Ok(selection) = integration.select(&example.issue(*severity)) else { continue };
-                    samples.insert(
-                        (integration.name(), selection.route, *severity),
-                        (*integration, *kind, names, *severity),
-                    );
-                }
+    /// Evaluates the routes for an issue at the `first` place of its class, and adds the samples for its addresses.
+    fn draft(
+        &self,
+        kind: &'a PossibleKind,
+        variant: &Variant,
+        first: &'a Place,
+        integrations: &[&'a Integration],
+        samples: &mut Samples<'a>,
+    ) -> Draft {
+        let example = self.catalog.example(kind, first, &variant.names);
+        let severities = kind.severities_of(&example.labels);
+        let (mut targets, mut indices) = (BTreeMap::new(), Vec::new());
+        for severity in severities {
+            let steps = Target::steps(&example.issue(*severity), integrations.iter().copied(), self.windows);
+            for (integration, selection) in &steps {
+                let sample = Sample {
+                    integration,
+                    route: selection.route,
+                    kind,
+                    names: variant.names.clone(),
+                    severity: *severity,
+                };
+                indices.push(samples.add(sample, self.catalog, first));
             }
+            let unaddressed = steps.iter().map(|(one, selection)| Target::new(one, selection, String::new()));
+            targets.insert(*severity, unaddressed.collect::<Vec<_>>());
         }
-        samples.into_values().collect()
-    }
-
-    fn addresses(&self, samples: &[Sample<'_>], place: &Place) -> Vec<String> {
-        let address = |(integration, kind, names, severity): &Sample<'_>| {
-            Some(integration.addresses.as_ref()?(&self.catalog.example(kind, place, names).issue(*severity)))
-        };
-        samples.iter().filter_map(address).collect()
-    }
-
-    /// Returns the outcome of each kind, and those of the variants that differ from it.
-    fn evaluate(&self, trial: &Trial<'_>, place: &Place) -> Entries {
-        let mut entries = Entries::new();
-        for (kind, variant) in &trial.issues {
-            let mut outcome = self.outcome(&self.catalog.example(kind, place, &variant.names), &trial.integrations);
-            let of_kind = entries.iter().rfind(|(subject, _)| subject.only.is_empty()).map(|(_, outcome)| outcome);
-            // A node that only a selector names may be a typo, so it does not make the kind count as routed.
-            outcome.is_lost |= variant.names.value("instance").is_some() && of_kind.is_some_and(|kind| kind.is_lost);
-            if variant.text.is_empty() || of_kind != Some(&outcome) {
-                entries.push((Subject { kind: kind.name.clone(), only: variant.text.clone() }, outcome));
-            }
-        }
-        entries
-    }
-
-    fn outcome(&self, example: &Example<'_>, integrations: &[&Integration]) -> Outcome {
-        let severities = example.kind.severities_of(&example.labels);
-        let targets = |severity: &Severity| {
-            (*severity, Target::all(&example.issue(*severity), integrations.iter().copied(), self.windows))
-        };
-        let targets: BTreeMap<_, _> = severities.iter().map(targets).collect();
         let is_selected = |severity| integrations.iter().any(|one| one.select(&example.issue(severity)).is_ok());
         // A route may select a rule or a check by the labels of a series.
-        let may_be_lost = !example.kind.is_named && !targets.is_empty() && targets.values().all(Vec::is_empty);
-        Outcome {
+        let may_be_lost = !kind.is_named && !targets.is_empty() && targets.values().all(Vec::is_empty);
+        let outcome = Outcome {
             is_lost: may_be_lost && !Severity::ALL.into_iter().any(is_selected),
-            is_overridden: *severities != example.kind.severities,
+            is_overridden: *severities != kind.severities,
             targets,
+        };
+        let subject = Subject { kind: kind.name.clone(), only: variant.text.clone() };
+        Draft { subject, names_node: variant.names.value("instance").is_some(), outcome, samples: indices }
+    }
+}
+
+/// Returns the outcome of each kind, and those of the variants that differ from it. `addresses`: one for each sample.
+fn entries(drafts: &[Draft], addresses: &[String]) -> Entries {
+    let mut entries = Entries::new();
+    for Draft { subject, names_node, outcome, samples } in drafts {
+        let mut outcome = outcome.clone();
+        for (target, address) in
+            outcome.targets.values_mut().flatten().zip(samples.iter().map(|index| &addresses[*index]))
+        {
+            target.address.clone_from(address);
+        }
+        let of_kind = entries.iter().rfind(|(subject, _)| subject.only.is_empty()).map(|(_, outcome)| outcome);
+        // A node that only a selector names may be a typo, so it does not make the kind count as routed.
+        outcome.is_lost |= *names_node && of_kind.is_some_and(|kind| kind.is_lost);
+        if subject.only.is_empty() || of_kind != Some(&outcome) {
+            entries.push((subject.clone(), outcome));
         }
     }
+    entries
 }
 
 /// Combines the `results` for the places of each cluster.

@@ -51,5 +51,5 @@ fn key(integration: &Integration, issue: &IssueEvent) -> Option<IssueKey> {
     if issue.key.origin() == Origin::Group {
         return None;
     }
-    integration.group_key(&integration.select(issue).ok()?)
+    integration.group_of(issue)
 }

@@ -99,9 +99,10 @@ impl Driver<'_> {
             routes.reverse();
         }
         let subscription = routes.into_iter().fold(issues_and_notifications(), Subscription::with_route);
-        let policy = Policy::new()
-            .with_update_interval(ROUND * self.schedule.update_interval)
-            .with_backoff(ROUND / 2, ROUND / 2);
+        let mut policy = Policy::new().with_backoff(ROUND / 2, ROUND / 2);
+        if !self.schedule.is_default_interval {
+            policy = policy.with_update_interval(ROUND * self.schedule.update_interval);
+        }
         let policy = if self.schedule.has_digest { policy.with_new_issues_per_minute(1) } else { policy };
         let name = format!("ops-{index}-{}", self.renames);
         Integration::new(name, self.sinks[index].clone(), subscription).with_policy(policy)
@@ -199,6 +200,11 @@ impl Driver<'_> {
                     raise(handle, id, Severity::Warning, round).await;
                 }
             }
+            Extra::Backlog(second) => {
+                for (id, severity) in [("own-b", Severity::Warning), ("own-c", second), ("own-d", Severity::Critical)] {
+                    raise(handle, id, severity, round).await;
+                }
+            }
             Extra::Recover(id) => {
                 let Some(open) = observe(handle).await.remove(id) else { return };
                 let mut key = own_key(issue(id));
@@ -269,7 +275,8 @@ pub(super) fn trace(schedule: &Schedule) -> Trace {
 
 async fn drive(schedule: &Schedule) -> Trace {
     let sink = |(index, destination): (usize, &schedule::Destination)| {
-        let profile = Profile::new(format!("destination-{index}"));
+        let profile =
+            Profile::new(format!("destination-{index}")).with_update_interval(ROUND * schedule.update_interval);
         MockSink::with(match destination.service {
             Service::Chat => profile,
             Service::Gateway => profile.with_separate_updates(),

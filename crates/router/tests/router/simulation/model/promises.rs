@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tidegate_event::Severity;
 use tidegate_harness::extent::runs_all;
+use tidegate_router::ISSUE_DIGEST;
 
 use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
@@ -24,7 +26,7 @@ struct Case {
 
 type Check = fn(&Run<'_>) -> Vec<Case>;
 
-const CHECKS: [(&str, Check); 17] = [
+const CHECKS: [(&str, Check); 18] = [
     ("1: every rise rings", every_rise_rings),
     ("2: a click covers only what was shown", click_covers_what_was_shown),
     ("3: a rejected page escalates", rejected_page_escalates),
@@ -42,6 +44,7 @@ const CHECKS: [(&str, Check); 17] = [
     ("9: only news rings", only_news_rings),
     ("10: good news never pages", good_news_never_pages),
     ("10: a recovery keeps the acknowledgement of a pager", recovery_keeps_the_acknowledgement),
+    ("12: a critical alert does not wait behind lower ones", critical_alert_does_not_wait),
 ];
 
 /// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
@@ -58,8 +61,8 @@ fn router_keeps_its_promises() {
             Some((*name, cases.into_iter().find(|case| !case.is_kept)?))
         })
     };
-    if let Some(seed) = first_failing_seed(|seed| first_broken(&Schedule::extended(seed)).is_none()) {
-        let schedule = minimise(Schedule::extended(seed), |schedule| first_broken(schedule).is_none());
+    if let Some(seed) = first_failing_seed(|seed| first_broken(&Schedule::with_backlogs(seed)).is_none()) {
+        let schedule = minimise(Schedule::with_backlogs(seed), |schedule| first_broken(schedule).is_none());
         let requests = lines(driver::trace(&schedule).requests.iter().map(Request::describe));
         panic!("seed {seed} breaks {:?}\n{schedule}{requests}", first_broken(&schedule));
     }
@@ -423,6 +426,35 @@ fn recovery_keeps_the_acknowledgement(run: &Run<'_>) -> Vec<Case> {
         was_acknowledged.then_some(case(is_acknowledged(request)?, request.moment, request.destination, ""))
     };
     run.trace.requests.iter().enumerate().filter_map(check).collect()
+}
+
+/// A minute ends in the next round. Only another critical issue of the same round can take the place of its own alert.
+fn critical_alert_does_not_wait(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for (at, id, _) in
+        run.issues().filter(|(at, id, open)| open.severity == Severity::Critical && run.start(id, *at) == *at)
+    {
+        let route = run.schedule.route(issue(id));
+        let follows_route = issue(id).severity.is_some() || run.schedule.groups_own_issues;
+        let must_wait = route.group_interval.is_some() || (follows_route && route.group_wait.is_some());
+        if must_wait || !run.works(0, 0..=at + 1) || !run.is_steady(id, at..=at + 1) {
+            continue;
+        }
+        let is_new_alert = |request: &&Request| {
+            request.message.as_ref().is_some_and(|message| message.action == Action::Open)
+                && **request.key.kind() != *ISSUE_DIGEST
+                && request.listed.values().any(|severity| *severity == Severity::Critical)
+        };
+        let new_alerts = || run.accepted(0, at - 1..=at).filter(is_new_alert);
+        let is_grouped = follows_route && route.group_by != GroupBy::NoGroups;
+        if !is_grouped && new_alerts().all(|request| request.listed.contains_key(id)) {
+            cases.push(case(new_alerts().next().is_some(), at, 0, id));
+        } else if run.schedule.is_default_interval {
+            let rings = |request: &Request| request.rings() && request.listed.contains_key(id);
+            cases.push(case(run.accepted(0, at..=at + 1).any(rings), at, 0, id));
+        }
+    }
+    cases
 }
 
 /// Returns the accepted request about the same alert that precedes the one at `index`.

@@ -110,6 +110,8 @@ pub(super) enum Step {
 pub(super) enum Extra {
     /// Opens all own issues as warnings.
     Storm,
+    /// Opens `own-b` as a warning, `own-c` with this severity, and then `own-d` as a critical issue.
+    Backlog(Severity),
     /// The destination with this index rejects all requests for some rounds.
     Reject(usize, Round),
     /// Clicks the button of the last alert of the first destination that has listed the issue. It may be out of date.
@@ -123,12 +125,15 @@ pub(super) enum Extra {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Schedule {
     /// The chain of escalation. The first one receives issues at once.
     pub(super) destinations: Vec<Destination>,
     /// The error during an outage: a 503, or a refused connection.
     pub(super) failure: SinkErrorKind,
     pub(super) update_interval: Round,
+    /// Whether that interval is the default of the sinks, and not configured.
+    pub(super) is_default_interval: bool,
     /// One or two.
     pub(super) routes: Vec<Route>,
     pub(super) steps: Vec<Step>,
@@ -152,6 +157,7 @@ impl Schedule {
             destinations: chain.iter().map(destination).collect(),
             failure: pick(random, &[SinkErrorKind::Unavailable, SinkErrorKind::Unreachable]),
             update_interval: pick(random, &[0, 2, 3]),
+            is_default_interval: false,
             routes: (0..=random.below(2)).map(|_| Route::random(random)).collect(),
             steps: (0..30).map(|_| Step::random(random, &issues, chain.len())).collect(),
             groups_own_issues: false,
@@ -192,6 +198,23 @@ impl Schedule {
         }
         if has_own_issues && random.one_in(2) {
             schedule.add_recoveries(random);
+        }
+        schedule
+    }
+
+    /// Returns an [extended](Self::extended) schedule. In half of them, critical issues open behind lower ones.
+    pub(super) fn with_backlogs(seed: u64) -> Self {
+        let mut schedule = Self::extended(seed);
+        let random = &mut Random::seeded(seed.rotate_left(32));
+        if random.one_in(2) {
+            schedule.is_default_interval = random.one_in(2);
+            for step in &mut schedule.steps {
+                *step = match random.below(15) {
+                    0 => Step::Extra(Extra::Backlog(pick(random, &[Severity::Warning, Severity::Critical]))),
+                    1..3 => Step::Resolve(pick(random, &["own-b", "own-c", "own-d"])),
+                    _ => *step,
+                };
+            }
         }
         schedule
     }
@@ -256,6 +279,7 @@ impl Schedule {
             add(&|schedule| schedule.destinations[index].service = Service::Chat);
         }
         add(&|schedule| schedule.update_interval = 0);
+        add(&|schedule| schedule.is_default_interval = false);
         add(&|schedule| schedule.groups_own_issues = false);
         add(&|schedule| schedule.has_digest = false);
         for index in 0..self.routes.len() {
@@ -306,6 +330,7 @@ impl Step {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:?} in outages, update interval {}", self.failure, self.update_interval)?;
+        writeln!(f, "default interval: {}", self.is_default_interval)?;
         writeln!(f, "groups of own issues: {}, digest: {}", self.groups_own_issues, self.has_digest)?;
         self.destinations.iter().try_for_each(|destination| writeln!(f, "{destination:?}"))?;
         self.routes.iter().try_for_each(|route| writeln!(f, "{route:?}"))?;

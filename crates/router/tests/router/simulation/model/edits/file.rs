@@ -1,8 +1,9 @@
 //! A random configuration, and its edits.
 
 use tidegate_base::Random;
+use tidegate_event::internal::Addressee;
 use tidegate_event::{IssueEvent, Labels, Resource, Severity};
-use tidegate_router::routing::{Catalog, Place, PossibleKind, Routing, Table};
+use tidegate_router::routing::{AddressInputs, Catalog, Place, PossibleKind, Routing, Table};
 use tidegate_router::{Integration, Policy, Route, RouteSettings, Selector};
 
 use super::service::{Service, TeamSink};
@@ -16,7 +17,7 @@ pub(super) const NODES: [&str; 4] = ["orders-1", "orders-2", "billing-1", "stagi
 const SCOPES: [&[&str]; 5] = [&[], &[], &["orders"], &["orders", "billing"], &["billing", "staging"]];
 const ROUTES: [&[&str]; 6] = [&[], &[], &["team=a"], &["team=b"], &["team=a", "team=b"], &["cluster!=staging"]];
 const CHANNELS: [Channel; 4] = [Channel::Fixed(""), Channel::Fixed("ops"), Channel::OfTeam, Channel::OfTeam];
-const GROUPS: [Option<&str>; 4] = [None, None, Some("team"), Some("cluster")];
+const GROUPS: [Option<&str>; 4] = [None, Some("alertname"), Some("team"), Some("cluster")];
 
 #[derive(Debug, Clone)]
 pub(super) struct File {
@@ -167,14 +168,19 @@ impl Team {
         let channel = move |issue: &IssueEvent| self.channel.of(issue);
         let integration = Integration::new(format!("team-{index}"), TeamSink::new(index, self, service), scope);
         let integration = integration.with_policy(policy).with_addresses(channel);
-        if matches!(self.channel, Channel::OfTeam) { integration.with_audiences(channel) } else { integration }
+        match self.channel {
+            Channel::Fixed(_) => integration,
+            Channel::OfTeam => {
+                integration.with_audiences(channel).with_address_inputs(AddressInputs::Labels(["team".into()].into()))
+            }
+        }
     }
 }
 
 impl Channel {
     /// Returns the value for an issue, a group or a digest, as a template would.
     pub(super) fn of(self, issue: &IssueEvent) -> String {
-        let labels = issue.key.group().map_or_else(|| issue.label_view(), |group| group.labels.clone());
+        let labels = Addressee::of(issue).as_ref().unwrap_or(issue).label_view();
         match (issue.key.annotations().value(Integration::AUDIENCE), self) {
             (Some(audience), _) => audience.to_string(),
             (None, Self::Fixed(name)) => name.to_owned(),
