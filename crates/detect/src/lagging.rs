@@ -109,7 +109,8 @@ impl ConsumerLaggingBuilder {
         };
         let state = &mut consumer.state;
         // The alert about the store may be acknowledged, so a consumer that stays dead needs its own.
-        state.blames_store |= problem == Problem::Unreadable && (!is_open || former == Some(Problem::Paused));
+        let was_alive = matches!(former, Some(Problem::Paused | Problem::FallingBehind | Problem::CatchingUp));
+        state.blames_store |= problem == Problem::Unreadable && (!is_open || was_alive);
         let is_dead = matches!(problem, Problem::Stopped | Problem::Repeating);
         if is_dead && state.blames_store && state.has_outlasted_store(&reading, at) {
             findings.push(replaced(key(), alert::STORE_HAS_RETURNED, sample.at));

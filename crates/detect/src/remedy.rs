@@ -119,7 +119,10 @@ impl<'a> Target<'a> {
 
     /// Returns the sentence that follows each advice to let the leader resign, or to restart all its groups.
     pub(crate) fn check_reload(&self) -> String {
-        format!("That can skip waiting messages of persistent subscriptions, so first run `{}`.", self.stop_check())
+        format!(
+            "That can skip waiting messages of persistent subscriptions, so first run `{}`, with the address of the current leader.",
+            self.stop_check()
+        )
     }
 
     fn stop_check(&self) -> String {

@@ -75,7 +75,7 @@ impl Group {
         let mut earlier = self.unfinished.replace(details.unfinished());
         let mut skip = None;
         match self.history.take().map(|history| *history) {
-            Some(History::Exposed(before)) if details.is_reloaded_since(&before.details) => {
+            Some(History::Exposed(before)) if before.is_reloaded_in(details) => {
                 self.history = Some(Box::new(History::Reloaded(before, *details, at)));
                 return None;
             }
@@ -100,6 +100,11 @@ impl Group {
 }
 
 impl Before {
+    /// A group without deliveries shows a reload on the same leader only by forgetting its last event.
+    fn is_reloaded_in(&self, later: &GroupDetails) -> bool {
+        later.is_reloaded_since(&self.details) || (self.details.last_event.is_some() && later.last_event.is_none())
+    }
+
     fn skip(self, after: &GroupDetails, delivered: u64, reloaded_at: i64) -> Option<Skip> {
         // A shrinking backlog has gone on shrinking until the reload.
         let last = self.details.unfinished();

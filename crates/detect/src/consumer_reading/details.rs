@@ -12,9 +12,9 @@ use tidegate_event::Name;
 pub enum Details {
     /// The current details.
     Read(GroupDetails),
-    /// The first request is still due, or a later one has failed once.
+    /// The first request is still due, or a later one has failed and is repeated.
     Unread,
-    /// A later request has had no turn, or has failed again. The group may have changed unnoticed.
+    /// A later request has had no turn. The group may have changed unnoticed.
     Missed,
     /// The server does not return them.
     Failed,
@@ -92,8 +92,7 @@ impl Details {
 }
 
 impl Exposure {
-    /// Returns the sentence that explains the risk.
-    pub fn explanation(self) -> &'static str {
+    fn explanation(self) -> &'static str {
         match self {
             Self::Filter => "A new leader skips waiting messages if the group has a filter.",
             Self::NoCheckpoint => {
@@ -144,6 +143,17 @@ impl GroupDetails {
             let after_checkpoint = count(self.last_event).saturating_sub(count(self.checkpoint));
             (self.unfinished() > after_checkpoint).then_some(Exposure::Replay)
         }
+    }
+
+    /// Returns whether some of the messages may be replayed ones, although the exposure has another reason.
+    pub(crate) fn may_also_replay(&self) -> bool {
+        self.retries > 0 && self.exposure() != Some(Exposure::Replay)
+    }
+
+    /// Returns the sentences that explain the risk; `None` if it is not exposed.
+    pub fn explain_exposure(&self) -> Option<String> {
+        let replay = if self.may_also_replay() { " It also skips replayed parked messages, in any group." } else { "" };
+        Some(format!("{}{replay}", self.exposure()?.explanation()))
     }
 
     /// Returns whether a reload would start at the end of its stream.

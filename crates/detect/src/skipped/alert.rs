@@ -11,6 +11,10 @@ use crate::figure::capitalized;
 
 pub(super) const REPLACED: &str =
     "Replaced by the issue about a later skip. tidegate has not seen these messages return.";
+/// The milliseconds between two details above which the cause mentions the gap. By default, they are 15 s apart.
+const LONG_GAP: i64 = 40_000;
+const REPLAY_AGAIN: &str = "set `$tb` to 0 in the metadata of the group's parked stream before the next scavenge, and replay \
+    again while a consumer runs. That also repeats earlier replays.";
 const MISSING: &str = "tidegate.skipped_messages";
 /// The names of the two parts of the safe checkpoint in the evidence.
 const SAFE: [&str; 2] = ["tidegate.safe_commit_position", "tidegate.safe_prepare_position"];
@@ -36,15 +40,25 @@ impl Skip {
         let cause = format!(
             "Unfinished messages at {seen_at}: {}. By {reloaded_at}, the server had loaded the group again, as after a change of \
              the leader. Deliveries since then: {delivered}; unfinished messages: {unfinished}. So about {missing} are missing. \
-             {}{}",
+             {}{}{}",
             before.details.unfinished(),
-            before.exposure.explanation(),
+            if self.reloaded_at - before.at > LONG_GAP {
+                "The consumers may have finished them between these two times. "
+            } else {
+                ""
+            },
+            before.details.explain_exposure().unwrap_or_default(),
             if is_repeated { " The group may also have skipped messages earlier." } else { "" }
         );
         let remedy = format!(
-            "Check which events the consumer has missed. If it can handle an event twice, {} This issue stays open until you \
+            "Check which events the consumer has missed. If it can handle an event twice, {}{} This issue stays open until you \
              close it: `tidegate close {}`",
             repair(before),
+            if before.details.may_also_replay() {
+                format!(" If someone has replayed parked messages, {REPLAY_AGAIN}")
+            } else {
+                String::new()
+            },
             key.id()
         );
         let safe = before.safe.into_iter().flat_map(|safe| SAFE.into_iter().zip([safe.commit, safe.prepare]));
@@ -69,9 +83,7 @@ fn repair(before: &Before) -> String {
             "create a second group that starts before the missed events, and let the consumer read it until it has caught up."
                 .to_owned()
         }
-        (Exposure::Replay, _) => "set `$tb` to 0 in the metadata of the group's parked stream before the next scavenge, and \
-             replay again while a consumer runs. That also repeats earlier replays."
-            .to_owned(),
+        (Exposure::Replay, _) => REPLAY_AGAIN.to_owned(),
     }
 }
 

@@ -117,3 +117,33 @@ fn the_first_safe_checkpoint_outlasts_restarts_and_further_skips_until_the_issue
     assert_eq!(story, ["C:100/P:99", "closed", "C:100/P:99", "C:300/P:299"]);
     assert_eq!(tick(&mut detector, 1_000_000), [], "missing data changes nothing");
 }
+
+#[test]
+fn group_on_all_with_repeated_messages_also_gets_the_repair_for_a_replay() {
+    for (retries, has_repair) in [(20, true), (0, false)] {
+        let before = on_leader(1, GroupDetails { retries, ..waiting(5, 500) });
+        let after = on_leader(2, waiting(0, 500));
+        let found = play(&mut SubscriptionSkipped::new(), 0, [before, before, after, after]);
+        assert_eq!(
+            [details(&found[0]).remedy.contains("`$tb`"), cause(&found[0]).contains("replayed")],
+            [has_repair; 2]
+        );
+    }
+}
+
+#[test]
+fn the_cause_mentions_a_long_gap_before_the_reload() {
+    let (before, after) = (on_leader(1, waiting(100, 500)), on_leader(2, waiting(0, 900)));
+    for gap in [0, 4] {
+        let results = [vec![before; 2], vec![Details::Unread; gap], vec![after; 2]].concat();
+        let found = play(&mut SubscriptionSkipped::new(), 0, results);
+        assert_eq!(cause(&found[0]).contains("may have finished them between"), gap > 0);
+    }
+}
+
+#[test]
+fn reload_on_the_same_leader_is_found_without_any_delivery() {
+    let before = on_leader(1, GroupDetails { last_event: Some(700), ..waiting(50, 500) });
+    let after = on_leader(1, waiting(0, 900));
+    assert_eq!(play(&mut SubscriptionSkipped::new(), 0, [before, before, after, after]).len(), 1);
+}

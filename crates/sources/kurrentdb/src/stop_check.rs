@@ -16,8 +16,8 @@ use crate::metrics_polling::scrape_once;
 use crate::node::Node;
 use crate::source::Inner;
 
-/// The rounds after the first one. A node renews its entry in the gossip every 2 s.
-const FURTHER_ROUNDS: usize = 3;
+/// The rounds between the first and the last one. A node renews its entry in the gossip every 2 s.
+const FURTHER_ROUNDS: usize = 2;
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The result of [`KurrentDb::ok_to_stop`](crate::KurrentDb::ok_to_stop).
@@ -35,6 +35,9 @@ pub struct StopCheck {
     pub assumed_size: Option<usize>,
     /// Whether one of the reasons is that persistent subscriptions can skip their waiting messages.
     pub can_skip_messages: bool,
+    /// The subscriptions that had such messages at any moment of the check, some of them twice.
+    #[doc(hidden)]
+    pub exposed_groups: Vec<String>,
 }
 
 impl StopCheck {
@@ -57,18 +60,23 @@ pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -
         first.leader().zip(first.node(&node.name)).is_some_and(|(one, other)| one.member == other.member)
     };
     let leader = target.as_ref().filter(is_leader).filter(|_| checks_subscriptions);
-    let exposed = OptionFuture::from(leader.map(|leader| Exposed::read(&inner.client, leader)));
-    let (later, scavenge, exposed) =
-        join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), exposed).await;
+    let read_groups = || OptionFuture::from(leader.map(|leader| Exposed::read(&inner.client, leader)));
+    let (mut later, scavenge, first_groups) =
+        join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), read_groups()).await;
+    pause(inner).await;
+    let last_groups = read_groups().await;
+    // The last round follows the groups, which can take long to read.
+    later.push(poller.poll(Retry::None, Calls::default()).await.state);
     let mut check = rules::judge(name, &first, &later);
     check.notes.extend(scavenge);
-    if let Some((exposed, leader)) = exposed.zip(leader) {
-        let exposed = exposed.confirm(&inner.client, leader).await;
+    if let Some((first, last)) = first_groups.zip(last_groups) {
+        let exposed = first.confirm(last);
         let sentences = exposed.sentences();
         // A single node can never stop, but its operator may restart its groups.
         check.can_skip_messages = !sentences.is_empty() && !check.is_final;
         if check.is_final { &mut check.notes } else { &mut check.reasons }.extend(sentences);
         check.notes.extend(exposed.failure);
+        check.exposed_groups = exposed.seen;
     }
     check
 }
@@ -76,11 +84,15 @@ pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -
 async fn further_rounds(inner: &Inner, poller: &mut RoundPoller) -> Vec<ClusterState> {
     let mut states = Vec::new();
     for _ in 0..FURTHER_ROUNDS {
-        sleep(INTERVAL.div_f64(inner.client.pace)).await;
+        pause(inner).await;
         // After another timeout, the other responses would be out of date.
         states.push(poller.poll(Retry::None, Calls::default()).await.state);
     }
     states
+}
+
+async fn pause(inner: &Inner) {
+    sleep(INTERVAL.div_f64(inner.client.pace)).await;
 }
 
 async fn scavenge_note(inner: &Inner, node: Option<&Node>) -> Option<String> {

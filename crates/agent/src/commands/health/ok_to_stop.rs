@@ -1,5 +1,6 @@
 //! `tidegate health --ok-to-stop`.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -15,8 +16,8 @@ use crate::run::requests::clusters;
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The time without an exposed group that `--wait` requires after it has seen one. The agent must read the drained group before
-/// the restart, or it would report the backlog as skipped.
+/// The time that `--wait` requires after it has last seen a group exposed, or two scrapes if that is longer. The agent must read the
+/// drained group before the restart, or it would report the backlog as skipped.
 const QUIET: Duration = Duration::from_secs(30);
 const ACCEPT_RISK: &str = "Let the consumers finish these messages, or pass --ignore-subscriptions to accept the risk.";
 
@@ -30,13 +31,18 @@ pub(super) async fn run(
     // The text before `@` may be a password.
     let node = node.rsplit('@').next().unwrap_or(node);
     let started = Instant::now();
-    let mut exposed_at = None;
+    let quiet = QUIET.max(cluster.metrics_interval().unwrap_or_default().saturating_mul(2));
+    let (mut watched, mut exposed_at) = (BTreeSet::new(), None);
     let mut check = loop {
         let mut check = check_once(cluster, node, state_dir, args).await;
         if check.can_skip_messages {
+            watched.extend(check.exposed_groups.iter().cloned());
+        }
+        if check.exposed_groups.iter().any(|group| watched.contains(group)) {
             exposed_at = Some(Instant::now());
-        } else if exposed_at.is_some_and(|at| at.elapsed() < QUIET) {
-            check.reasons.push(format!("A subscription had waiting messages less than {} s ago.", QUIET.as_secs()));
+        }
+        if !check.can_skip_messages && exposed_at.is_some_and(|at| at.elapsed() < quiet) {
+            check.reasons.push(format!("A subscription had waiting messages less than {} s ago.", quiet.as_secs()));
         }
         if check.is_ok() || check.is_final || started.elapsed() >= args.wait.unwrap_or_default() {
             break check;

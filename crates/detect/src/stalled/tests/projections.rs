@@ -59,7 +59,7 @@ fn projection_that_does_not_start_opens() {
     assert_eq!(verdicts(&opened), ["660 met"]);
     assert_eq!(details(&opened[0]).summary, "Projection x on cluster orders is stuck in status Starting");
     let ending = "https://a/admin/node/resign`. That can skip waiting messages of persistent subscriptions, so first run \
-                  `tidegate health --cluster orders --ok-to-stop a`.";
+                  `tidegate health --cluster orders --ok-to-stop a`, with the address of the current leader.";
     assert!(details(&opened[0]).remedy.ends_with(ending), "{opened:?}");
 }
 

@@ -99,9 +99,9 @@ impl Schedule {
         match self.current() {
             Some(details) => Some(Details::Read(*details)),
             None if self.has_failed() => Some(Details::Failed),
-            // A leader that is stopping refuses the last request.
-            None if self.details.is_none() || self.failures == 1 => Some(Details::Unread),
-            None => (self.failures > 0 || self.reason().is_some()).then_some(Details::Missed),
+            // A leader that is stopping or overloaded refuses the last requests.
+            None if self.details.is_none() || self.failures > 0 => Some(Details::Unread),
+            None => self.reason().map(|_| Details::Missed),
         }
     }
 

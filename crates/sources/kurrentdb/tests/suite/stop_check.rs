@@ -232,3 +232,18 @@ async fn the_leader_may_not_stop_while_a_group_can_skip_its_messages() {
         assert_yes(&tokio::join!(scene.check(1), reconnect).0, &["is the leader"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn group_stays_exposed_if_its_last_reading_fails() {
+    let scene = Scene::start(3, 0).await;
+    let mut group = Group::new("$all", "archive", 50.0);
+    group.set_connected(false);
+    group.batch = 20;
+    scene.cluster.workload(|workload| workload.groups.push(group));
+    scene.cluster.advance(seconds(1));
+    let fail = async {
+        sleep(seconds(3)).await;
+        scene.cluster.forbid("/subscriptions");
+    };
+    assert_no(&tokio::join!(scene.check(1), fail).0, "Subscription archive on $all has 20 waiting messages.");
+}
