@@ -1,7 +1,6 @@
 //! The parsed file, with the byte range of each key and value.
 
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 
 use toml::Spanned;
@@ -58,7 +57,7 @@ impl PartialEq for Node {
 }
 
 impl Node {
-    /// Returns a hash that is the same for equal nodes. It may differ in another build of the program.
+    /// Returns a hash that is the same for equal nodes. It is saved, so it must never change.
     pub(crate) fn fingerprint(&self) -> u32 {
         let text = match &self.value {
             Value::List(items) => format!("{:?}", items.iter().map(Self::fingerprint).collect::<Vec<_>>()),
@@ -68,7 +67,8 @@ impl Node {
             }
             other => format!("{other:?}"),
         };
-        u32::try_from(BuildHasherDefault::<DefaultHasher>::new().hash_one(text) >> 32).unwrap_or_default()
+        // FNV-1a.
+        text.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
     }
 }
 

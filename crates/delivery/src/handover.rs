@@ -5,8 +5,11 @@
 
 mod owner;
 
+use std::borrow::Cow;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::is_own_or_raised;
+use tidegate_event::internal::{Addressee, is_own_or_raised};
 use tidegate_event::{IssueEvent, Name, Severity};
 use tidegate_sink::Keeps;
 
@@ -22,6 +25,15 @@ pub(crate) struct Address {
     pub(crate) hash: Option<Fingerprint>,
     /// The severity that has selected them.
     pub(crate) severity: Severity,
+}
+
+impl Address {
+    /// The hash of an alert whose recipients are unknown. No issue has it.
+    pub(crate) const UNKNOWN: Option<Fingerprint> = Some(Fingerprint::UNKNOWN);
+
+    fn new(text: &str, severity: Severity) -> Self {
+        Self { hash: (!text.is_empty()).then(|| Fingerprint::of_text(text)), severity }
+    }
 }
 
 /// The people whom an integration notifies of an issue.
@@ -70,18 +82,32 @@ impl Integration {
 
     /// Returns the address of an issue; `None` if the sink has no channels or responders.
     pub(crate) fn address_of(&self, issue: &IssueEvent) -> Option<Address> {
-        let text = self.address_text(issue)?;
-        Some(Address { hash: (!text.is_empty()).then(|| Fingerprint::of_text(&text)), severity: issue.severity })
+        Some(Address::new(&self.address_text(&self.as_addressed(issue))?, issue.severity))
+    }
+
+    /// Returns the address of a member, if the `saved` one was rendered without the labels of its group.
+    pub(crate) fn convert_address(&self, member: &IssueEvent, saved: Address) -> Option<Address> {
+        self.address_of(member)
+            .filter(|_| self.address_text(member).is_some_and(|text| Address::new(&text, saved.severity) == saved))
+    }
+
+    /// Returns the event that the templates of the address see: for a member, its group with itself as the addressee.
+    fn as_addressed<'a>(&self, issue: &'a IssueEvent) -> Cow<'a, IssueEvent> {
+        let selection = self.has_address_template().then(|| self.select(issue).ok()).flatten();
+        let Some(group) = selection.and_then(|selection| self.group_key(&selection)) else {
+            return Cow::Borrowed(issue);
+        };
+        Cow::Owned(IssueEvent { key: Addressee::attach(Some(Arc::new(Addressee::new(issue))), group), ..issue.clone() })
     }
 
     /// Returns the hash of each responder of an issue.
     pub(crate) fn responders_of(&self, issue: &IssueEvent) -> Vec<Fingerprint> {
-        self.address_text(issue).unwrap_or_default().lines().map(Fingerprint::of_text).collect()
+        self.address_text(&self.as_addressed(issue)).unwrap_or_default().lines().map(Fingerprint::of_text).collect()
     }
 
     /// Returns the channel or the responders of an issue, one in each line; empty for those of the destination itself.
     pub(crate) fn selected_address(&self, issue: &IssueEvent) -> String {
-        self.addresses.as_ref().map(|address| address(issue)).unwrap_or_default()
+        self.addresses.as_ref().map(|address| address(&self.as_addressed(issue))).unwrap_or_default()
     }
 
     fn address_text(&self, issue: &IssueEvent) -> Option<String> {

@@ -20,6 +20,7 @@ pub use self::table::{Cluster, Table, Target};
 pub use self::text::{Overview, names};
 pub use self::unmatched::Unmatched;
 pub use crate::integration::AddressInputs;
+pub use crate::pipeline::without_recipient;
 use crate::{Integration, Matcher, Matchers, MuteWindow, Route, Selector};
 
 /// A catalog with the settings that select its issues.

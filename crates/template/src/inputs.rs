@@ -19,7 +19,7 @@ pub(crate) fn labels(source: &str) -> Option<BTreeSet<Name>> {
         let words: Vec<&str> = tag.iter().map(|token| token.text).collect();
         for start in 0..words.len() {
             match &words[start..] {
-                ["labels" | "firing_labels", rest @ ..] => names.extend([accessed(rest)?.into()]),
+                ["labels" | "firing_labels" | "group_labels", rest @ ..] => names.extend([accessed(rest)?.into()]),
                 [word, ..] if COMBINED.contains(word) && !is_attribute(&words[..start]) => return None,
                 [word, ..] => {
                     names.extend(ALIASES.iter().find(|(alias, _)| alias == word).map(|(_, name)| (*name).into()));

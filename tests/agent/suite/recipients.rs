@@ -134,7 +134,7 @@ fn with_pager(keys: &str) -> String {
     let source = |name: &str| {
         format!("[[source]]\ntype = 'kurrentdb'\nname = '{name}'\ncluster = '{name}'\nnodes = ['http://{name}:2113']\n")
     };
-    let pager = "[[integration]]\nname = 'pager'\nsink = 'opsgenie'\napi_key = 'test'\n";
+    let pager = "[[integration]]\nname = 'pager'\nsink = 'opsgenie'\nflavor = 'jsm'\napi_key = 'test'\n";
     format!("{}labels = {{ team = 'shop' }}\n{}{pager}{keys}", source("orders"), source("billing"))
 }
 

@@ -165,7 +165,7 @@ impl SavedGroups {
             if group_text::is_digest(&saved.group.key) && saved.group.listings.keys().next().is_none() {
                 list_digest(&mut saved.group, lane, ledger, &mut self.changes);
             }
-            saved.group.unify_addresses(integration, &mut self.changes);
+            saved.group.convert_addresses(integration, ledger, &lane.outbox, &mut self.changes);
             // A member that has returned is open.
             saved.ended.retain(|event| as_issue(event).is_some_and(|member| ledger.find(&member.key).is_none()));
             state.ended.extend(saved.ended);

@@ -142,6 +142,12 @@ pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<N
     subscription.routes().iter().chain([&Route::default()]).map(id).collect()
 }
 
+/// Returns the [key](Integration::group_key) that a group shares with those of the other recipients.
+pub fn without_recipient(group: &IssueKey) -> IssueKey {
+    let labels = group.labels().iter().filter(|(name, _)| &***name != RECIPIENT);
+    alert_key(ALERT_GROUP.into(), labels.map(|(name, value)| (name.clone(), value.clone())).collect())
+}
+
 /// Returns whether two groups belong to the same route.
 pub(super) fn share_route(one: &IssueKey, other: &IssueKey) -> bool {
     one.labels().value(GROUP) == other.labels().value(GROUP)

@@ -149,12 +149,13 @@ impl Issues {
 
     /// Records the hashes of the detectors' settings. The open issues of a changed detector follow its new severities at once.
     pub(super) fn apply_settings(&mut self, settings: BTreeMap<String, u32>) -> Effects {
-        if settings == self.catalog.settings {
+        if self.catalog.settings.as_ref().map_or(settings.is_empty(), |saved| *saved == settings) {
             return Effects::default();
         }
-        let has_changed = |kind: &str| settings.get(kind) != self.catalog.settings.get(kind);
-        self.ledger.follow_new_settings(has_changed, self.clock.now());
-        self.catalog.settings = settings;
+        if let Some(saved) = &self.catalog.settings {
+            self.ledger.follow_new_settings(|kind| settings.get(kind) != saved.get(kind), self.clock.now());
+        }
+        self.catalog.settings = Some(settings);
         Effects::of_changes([self.save_catalog()])
     }
 

@@ -22,7 +22,9 @@ fn grouped(sink: &MockSink) -> Integration {
 }
 
 fn with_template(sink: &MockSink, channel: Channel) -> Integration {
-    grouped(sink).with_addresses(channel).with_address_inputs(AddressInputs::AllLabels)
+    grouped(sink)
+        .with_addresses(move |issue| channel(Addressee::of(issue).as_ref().unwrap_or(issue)))
+        .with_address_inputs(AddressInputs::AllLabels)
 }
 
 /// Returns the requests from the index `start` on that are no edits, such as `opens a with 1`.
@@ -80,8 +82,7 @@ async fn open_group_keeps_its_key_when_a_template_replaces_its_channel() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn group_of_an_earlier_version_stays_with_the_recipient_of_its_first_message() {
-    let (world, chat) = (World::new(), MockSink::new("chat"));
+async fn group_of_an_earlier_version_stays_with_its_first_recipient_if_that_is_certain() {
     // The address of `b` is saved while it has a group of its own.
     let other = World::new();
     let router = run(other.router().with_integration(with_template(&MockSink::new("chat"), of_node))).await;
@@ -89,20 +90,44 @@ async fn group_of_an_earlier_version_stays_with_the_recipient_of_its_first_messa
     skip(60).await;
     let address_of_b = listings(&other).await.remove(0).1["address"].take();
 
-    let router = run(world.router().with_integration(grouped(&chat).with_addresses(|_| "a".to_owned()))).await;
+    let cases: [(f64, &[&str]); 3] = [
+        (0.9, &["opens b with 1"]),
+        (0.1, &["moves from ", "opens b with 1"]),
+        (0.99, &["moves from ", "opens a with 1", "opens b with 1"]),
+    ];
+    for (last_level, expected) in cases {
+        let (world, chat) = (World::new(), MockSink::new("chat"));
+        let router = run(world.router().with_integration(grouped(&chat).with_addresses(|_| "a".to_owned()))).await;
+        for (node, level) in [("a", 0.9), ("b", 0.9), ("a", last_level)] {
+            router.publish(world.level(node, level)).await;
+            skip(600).await;
+        }
+        router.stop().await;
+        let (name, mut second) = listings(&world).await.pop().expect("the listing of `b`");
+        second["address"] = address_of_b.clone();
+        world.state.save(&[Change::put(Space::Catalog, name, second.to_string())]).await.expect("saved");
+
+        let start = chat.calls().len();
+        let _router = run(world.router().with_integration(with_template(&chat, of_node))).await;
+        skip(600).await;
+        assert_eq!(messages(&chat, of_node, start), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn address_of_a_member_can_depend_on_the_labels_of_its_group() {
+    let channel = |issue: &IssueEvent| {
+        let member = Addressee::of(issue).filter(|_| issue.key.labels().value("alertname").is_some());
+        member.as_ref().map(of_node).unwrap_or_default()
+    };
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let integration = grouped(&chat).with_addresses(channel).with_address_inputs(AddressInputs::AllLabels);
+    let router = run(world.router().with_integration(integration)).await;
     for node in ["a", "b"] {
         router.publish(world.level(node, 0.9)).await;
         skip(600).await;
     }
-    router.stop().await;
-    let (name, mut second) = listings(&world).await.pop().expect("two members");
-    second["address"] = address_of_b;
-    world.state.save(&[Change::put(Space::Catalog, name, second.to_string())]).await.expect("saved");
-
-    let start = chat.calls().len();
-    let _router = run(world.router().with_integration(with_template(&chat, of_node))).await;
-    skip(600).await;
-    assert_eq!(messages(&chat, of_node, start), ["opens b with 1"]);
+    assert_eq!(messages(&chat, of_node, 0), ["opens a with 1", "opens b with 1"]);
 }
 
 fn first_key(sink: &MockSink) -> tidegate_event::IssueKey {

@@ -215,7 +215,8 @@ fn separate_requests_are_divided_among_the_calls_and_count_for_the_rate() {
     let calls = |profile: Profile| {
         let mut fixture = Fixture::new(&profile.with_batch(5).with_concurrency(4));
         for number in 0..24 {
-            fixture.offer(&event(Notification::new(number.to_string(), "backup", "Done.", at(0))), 1, at(0));
+            let notification = Notification::new(number.to_string(), "backup", "Failed.", at(0));
+            fixture.offer(&event(notification.with_severity(Severity::Critical)), 1, at(0));
         }
         std::iter::from_fn(|| fixture.next(1, at(0))).map(|sent| sent.batch.len()).collect::<Vec<_>>()
     };

@@ -191,7 +191,7 @@ impl Received {
 
 impl Fingerprint {
     /// The state after a failed request that may have changed the acknowledgement. It differs from every other state.
-    pub(super) const UNKNOWN: Self = Self(0);
+    pub(crate) const UNKNOWN: Self = Self(0);
 
     pub(crate) fn of(acknowledgement: &Acknowledgement) -> Self {
         let start = acknowledgement.at.timestamp_millis();

@@ -4,17 +4,17 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
+use tidegate_detect::Ledger;
 use tidegate_event::internal::to_moved;
-use tidegate_event::{IssueEvent, IssueKey, Severity};
-use tidegate_sink::Keeps;
+use tidegate_event::{IssueEvent, IssueKey};
 use tidegate_store::Change;
 
 use super::Group;
-use crate::Integration;
 use crate::handover::Address;
-use crate::lane::Outbox;
+use crate::lane::{Fingerprint, Outbox};
 use crate::pipeline::listings::Listing;
 use crate::pipeline::{Effects, group_text};
+use crate::{Integration, alert_key};
 
 impl Group {
     /// Returns whether a listed member needs another alert. `identity` and `address` are from its present route.
@@ -50,20 +50,41 @@ impl Group {
         self.ends.set_moved(true);
     }
 
-    /// Lists all members at the address of the alert. Earlier versions let a group have members of several recipients.
-    pub(in crate::pipeline) fn unify_addresses(&mut self, integration: &Integration, changes: &mut Vec<Change>) {
-        let Some(last) = self.last.as_ref().filter(|_| has_several_addresses(self.listings.values())) else { return };
-        // The alert was sent when the group reached its severity. A pager gets a new one for each critical member.
-        let starts = self.listings.values().filter(|one| one.severity == Some(last.severity)).map(|one| one.since);
-        let is_replaced = last.severity == Severity::Critical && integration.profile().keeps() == Keeps::Alerts;
-        let sent = if is_replaced { starts.max() } else { starts.min() }.unwrap_or(last.sequence);
-        let listed = || self.listings.in_event(sent).map(|(_, listing)| listing);
-        let shared = listed().find_map(|listing| listing.address).filter(|_| !has_several_addresses(listed()));
-        let Some(Address { hash, .. }) = shared.or_else(|| integration.address_of(last)) else { return };
-        let moved =
-            |(member, listing): (&IssueKey, &Listing)| Some((member.clone(), Address { hash, ..listing.address? }));
-        for (member, address) in self.listings.iter().filter_map(moved).collect::<Vec<_>>() {
-            changes.extend(self.listings.set_address(&member, address));
+    /// Lists all members at the address of the alert, if an earlier version has created it. That version rendered the address of a
+    /// member without the labels of its group, and let a group have members of several recipients.
+    pub(in crate::pipeline) fn convert_addresses(
+        &mut self,
+        integration: &Integration,
+        ledger: &Ledger,
+        outbox: &Outbox,
+        changes: &mut Vec<Change>,
+    ) {
+        let Some(last) = self.last.as_ref().filter(|_| self.addressee.is_none() && integration.has_address_template())
+        else {
+            return;
+        };
+        let convert = |member: &IssueKey, saved: Address| {
+            let issue = IssueEvent { severity: saved.severity, ..ledger.find(member)?.clone() };
+            integration.convert_address(&issue, saved)
+        };
+        let own = |(member, listing): (&IssueKey, &Listing)| {
+            let saved = listing.address?;
+            Some((member.clone(), listing.since, convert(member, saved).unwrap_or(saved)))
+        };
+        let members: Vec<_> = self.listings.iter().filter_map(own).collect();
+        let ended = self.ends.alerts.iter().filter_map(|alert| {
+            let key = alert_key(alert.labels.value("alertname")?.clone(), alert.labels.clone());
+            let key = key.with_annotations(alert.annotations.clone());
+            integration.address_of(&IssueEvent { key, severity: alert.severity, ..last.clone() })
+        });
+        // An alert stays where its first message went, until a rise replaces it. If that place is unknown, all members move.
+        let was_replaced = self.progress(outbox).is_some_and(|progress| progress.delivered().raised_at.is_some());
+        let first = members.iter().filter(|(_, since, _)| *since <= 1 && !was_replaced).map(|(.., address)| *address);
+        let hash = shared_hash(members.iter().map(|(.., address)| *address).chain(ended))
+            .or_else(|| shared_hash(first))
+            .unwrap_or(Address::UNKNOWN);
+        for (member, _, address) in members {
+            changes.extend(self.listings.set_address(&member, Address { hash, ..address }));
         }
     }
 
@@ -115,7 +136,9 @@ impl Group {
     }
 }
 
-fn has_several_addresses<'a>(listings: impl Iterator<Item = &'a Listing>) -> bool {
-    let mut hashes = listings.filter_map(|listing| Some(listing.address?.hash));
-    hashes.next().is_some_and(|first| hashes.any(|other| other != first))
+/// Returns the hash of some addresses, if there is exactly one.
+#[expect(clippy::option_option, reason = "the destination's own address has no hash")]
+fn shared_hash(mut addresses: impl Iterator<Item = Address>) -> Option<Option<Fingerprint>> {
+    let first = addresses.next()?.hash;
+    addresses.all(|other| other.hash == first).then_some(first)
 }

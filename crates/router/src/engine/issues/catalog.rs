@@ -15,9 +15,9 @@ pub(super) struct Catalog {
     /// No detector closes their issues.
     #[serde(default)]
     pub(super) raised: BTreeSet<Name>,
-    /// The hash of each detector's settings at the last start, by kind.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) settings: BTreeMap<String, u32>,
+    /// The hash of each detector's settings at the last start, by kind. Earlier versions did not save them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) settings: Option<BTreeMap<String, u32>>,
     /// Whether the state was shared at the last start. It then has the latest position of each source.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_shared: bool,

@@ -317,7 +317,7 @@ async fn a_reused_address_does_not_end_an_outage_under_a_new_name() {
 
 #[tokio::test(start_paused = true)]
 async fn the_remedies_name_a_lone_leader_after_it_has_stopped_until_a_majority_leads() {
-    let mut site = start(16, Style::Names).await;
+    let mut site = start(17, Style::Names).await;
     (1..=3).for_each(|number| site.blue.kill(number));
     site.blue.set_cluster_size(1, 1);
     site.blue.start(1);
