@@ -180,7 +180,7 @@ impl Message {
             format!("was {} · resolved {changed_at}", problem(issue).map_or(issue.severity, |worst| worst.severity))
         } else {
             message.open_episode = Some(issue.episode);
-            message.add_field("Since", issue.since());
+            message.add_field("Since", issue.since_for_message());
             format!("{} · updated {changed_at}", issue.severity)
         };
         message.footer = format!("{kind} · {change} · event {} · episode {}", issue.sequence, issue.episode);

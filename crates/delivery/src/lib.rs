@@ -65,7 +65,7 @@ pub use self::{
         Effects, Hold, HoldReason, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState,
         SavedGroups, Selection, is_group, listed_streams, with_listed,
     },
-    reach::{Reach, Recipients, Stage, Standing, Verdict},
+    reach::{Reach, ReachState, Recipients, Stage, Standing},
     replay::{Replay, Replayed},
     route::{alert_key, integration_of_group, is_alert},
     saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue, save_issue_with},

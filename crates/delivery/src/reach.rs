@@ -6,17 +6,17 @@ mod text;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::OnceLock;
 
-use tidegate_event::{EpisodeId, IssueEvent, Name};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name};
 
 pub use self::standing::{Stage, Standing};
-use crate::{Attempt, Holds, Integration, OpenDeliveries, OpenDelivery, Recap, is_group};
+use crate::{Attempt, HoldReason, Holds, Integration, OpenDeliveries, OpenDelivery, Recap, is_group};
 
 /// The deliveries of an issue, or of several together. `Display` writes them as a few sentences.
 #[derive(Debug, Clone, Default)]
 #[doc(hidden)]
 pub struct Reach {
     /// The result in one word.
-    pub verdict: Verdict,
+    pub verdict: ReachState,
     /// In the order of the integrations. For several issues, an integration has one for each stage that occurs.
     pub standings: Vec<Standing>,
     /// The number of issues.
@@ -28,7 +28,7 @@ pub struct Reach {
 /// delivered and none fails, it is `Partial`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[doc(hidden)]
-pub enum Verdict {
+pub enum ReachState {
     /// Nobody was notified, and nobody will be.
     #[default]
     NotSent,
@@ -46,7 +46,7 @@ pub enum Verdict {
     Failed,
 }
 
-impl Verdict {
+impl ReachState {
     /// Returns the word for people.
     pub fn label(self) -> &'static str {
         match self {
@@ -95,12 +95,13 @@ pub struct Recipients<'a> {
     deliveries: Option<&'a BTreeMap<Name, OpenDeliveries>>,
     open: &'a [IssueEvent],
     by_episode: OnceLock<HashMap<EpisodeId, &'a IssueEvent>>,
+    by_key: OnceLock<HashMap<IssueKey, &'a IssueEvent>>,
 }
 
 impl<'a> Recipients<'a> {
     /// Creates it for a router that is stopped.
     pub fn new(integrations: &'a [Integration], holds: &'a Holds) -> Self {
-        Self { integrations, holds, deliveries: None, open: &[], by_episode: OnceLock::new() }
+        Self { integrations, holds, deliveries: None, open: &[], by_episode: OnceLock::new(), by_key: OnceLock::new() }
     }
 
     /// Adds the open issues of a running router, and their deliveries.
@@ -122,12 +123,12 @@ impl<'a> Recipients<'a> {
         let is_removed = |name: &Name| self.integrations.iter().all(|integration| integration.name() != name);
         let removed: Vec<_> = self.deliveries.into_iter().flatten().filter(|(name, _)| is_removed(name)).collect();
         let mut standings: BTreeMap<(usize, Stage), Standing> = BTreeMap::new();
-        let mut verdict: Option<Verdict> = None;
+        let mut verdict: Option<ReachState> = None;
         let mut stages = Vec::new();
         for issue in issues {
             stages.clear();
             for (index, (integration, deliveries)) in integrations.iter().enumerate() {
-                let delivery = &deliveries.get(issue.episode);
+                let delivery = &self.predict(integration, issue, deliveries);
                 let stage = Stage::of(integration, issue, delivery, deliveries.error().is_some(), self.holds);
                 stages.push(stage);
                 // Only the first issue gets a reason, because there can be many thousands.
@@ -146,11 +147,32 @@ impl<'a> Recipients<'a> {
                         .or_insert_with(first);
                 }
             }
-            let of_issue = Verdict::of(&stages);
+            let of_issue = ReachState::of(&stages);
             verdict = Some(verdict.map_or(of_issue, |others| others.combine(of_issue)));
         }
         let standings = standings.into_values().collect();
         Reach { verdict: verdict.unwrap_or_default(), standings, count: issues.len(), is_closed: false }
+    }
+
+    /// Returns the delivery state of an issue. A planned mute can delay its escalation, and another alert can replace it.
+    fn predict(&self, integration: &Integration, issue: &IssueEvent, deliveries: &OpenDeliveries) -> OpenDelivery {
+        let mut delivery = deliveries.get(issue.episode);
+        let Some(at) = delivery.escalates_at.filter(|_| delivery.hold.is_none()) else { return delivery };
+        let Ok(selection) = integration.select(issue) else { return delivery };
+        let by_key = || self.by_key.get_or_init(|| self.open.iter().map(|issue| (issue.key.clone(), issue)).collect());
+        let is_sent_before = |key: &IssueKey| {
+            let other = by_key().get(key).filter(|other| self.holds.suspension(other).is_none())?;
+            let state = deliveries.get(other.episode);
+            let is_earlier = state.accepted.is_some() || state.escalates_at.is_some_and(|other| other < at);
+            let is_single = integration.select(other).is_ok_and(|selection| selection.group.is_none());
+            (is_earlier && is_single && state.hold.is_none()).then_some((other.episode, other.severity))
+        };
+        let can_be_covered = selection.group.is_none() && self.holds.suspension(issue).is_none();
+        delivery.hold =
+            self.holds.cover(issue, is_sent_before).filter(|_| can_be_covered).cloned().map(HoldReason::Duplicate);
+        delivery.escalates_at =
+            Some(self.holds.postpone(issue, integration.name(), at, selection.timing.escalate_after));
+        delivery
     }
 
     /// Returns the reach of an issue, or of the members of a group. `attempts`: those for this episode, by integration.
@@ -168,7 +190,7 @@ impl<'a> Recipients<'a> {
             standing.add_attempts(attempts, is_running);
         }
         let stages: Vec<Stage> = standings.iter().map(|standing| standing.stage).collect();
-        Reach { verdict: Verdict::of(&stages), standings, count: 1, is_closed: issue.is_closed() }
+        Reach { verdict: ReachState::of(&stages), standings, count: 1, is_closed: issue.is_closed() }
     }
 
     /// Returns the standings without a running router, or after the close. Removed integrations are included.

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::Circumstances;
 use tidegate_event::internal::with_nodes;
 use tidegate_event::{
     ClusterState, ClusterViews, Event, IssueEvent, IssueKey, Name, Presence, Resource, Sample, Severity, Signal,
@@ -117,7 +118,7 @@ struct Opening {
 }
 
 /// The result of a round for a node or a cluster.
-enum Verdict {
+enum SubjectHealth {
     Bad(IssueDetails),
     /// There is no fault, with the observation as a sentence.
     Good(String),
@@ -187,16 +188,16 @@ impl ClusterConsensus {
         }
         for (subject, verdict) in self.verdicts(cluster, check, &round.state) {
             let condition = match verdict {
-                Verdict::Bad(details) => {
+                SubjectHealth::Bad(details) => {
                     let opening = self.opening(&subject, &assessed, &round.state);
                     let is_open = self.add_bad(&subject, &details, at, opening);
                     let is_held = assessed.is_converging && opening.may_converge;
                     (is_open && !is_held).then_some(Condition::Met(details))
                 }
-                Verdict::Good(cause) if self.add_good(&subject, at, timing) => {
+                SubjectHealth::Good(cause) if self.add_good(&subject, at, timing) => {
                     Some(Condition::Cleared { cause, evidence: check.evidence() })
                 }
-                Verdict::Good(cause) => {
+                SubjectHealth::Good(cause) => {
                     // The default wait lasts seconds, and is not worth an update.
                     if self.settings.close_rounds > 1 && self.subjects.get(&subject).is_some_and(Tracked::is_open) {
                         findings.push(waiting_to_close(self.key(subject, check), &cause, at));
@@ -238,6 +239,9 @@ impl ClusterConsensus {
     /// Returns the key of an issue. That of a cluster has its nodes, so that the ledger can add the cause that one has logged.
     fn key(&self, subject: Resource, check: &ConsensusCheck) -> IssueKey {
         let key = IssueKey::new(self.settings.focus.kind(), subject);
+        // The summary of a fault states whether the cluster accepts writes.
+        let is_outage = self.settings.focus == Focus::Nodes && key.resource().part.is_none() && check.is_outage();
+        let key = Circumstances { is_outage, ..Circumstances::default() }.apply(key);
         match key.resource().node {
             Some(_) => key,
             None if key.resource().part.is_some() => key,
@@ -252,7 +256,7 @@ impl ClusterConsensus {
         cluster: &Resource,
         check: &ConsensusCheck,
         state: &ClusterState,
-    ) -> BTreeMap<Resource, Verdict> {
+    ) -> BTreeMap<Resource, SubjectHealth> {
         let alerts = Alerts {
             check,
             state,
@@ -262,46 +266,48 @@ impl ClusterConsensus {
         };
         if self.settings.focus == Focus::Availability {
             let verdict = match check.commits {
-                _ if check.is_outage() => Verdict::Bad(alerts.of_outage()),
+                _ if check.is_outage() => SubjectHealth::Bad(alerts.of_outage()),
                 Commits::Undecided => return BTreeMap::new(),
                 _ if state.lone_leader.is_some() => {
-                    Verdict::Good(format!("{} stays the leader, but shows no majority.", list(&state.leaders)))
+                    SubjectHealth::Good(format!("{} stays the leader, but shows no majority.", list(&state.leaders)))
                 }
-                Commits::Seen => Verdict::Good(format!("The cluster commits writes. {}", check.availability.cause())),
-                _ => Verdict::Good(check.availability.cause()),
+                Commits::Seen => {
+                    SubjectHealth::Good(format!("The cluster commits writes. {}", check.availability.cause()))
+                }
+                _ => SubjectHealth::Good(check.availability.cause()),
             };
             return BTreeMap::from([(cluster.clone(), verdict)]);
         }
         let mut verdicts = BTreeMap::new();
         for (node, fault) in &check.node_faults {
-            verdicts.insert(cluster.clone().with_node(node.clone()), Verdict::Bad(alerts.of_node(node, fault)));
+            verdicts.insert(cluster.clone().with_node(node.clone()), SubjectHealth::Bad(alerts.of_node(node, fault)));
         }
         let mut has_missing = false;
         for subject in self.subjects.of_cluster(cluster) {
             let is_healthy = |node: &&Name| !check.node_faults.contains_key(*node) && !check.undecided.contains(*node);
             let Some(node) = subject.node.as_ref().filter(is_healthy) else { continue };
             let verdict = match check.recovery(node) {
-                Some(cause) => Verdict::Good(cause),
+                Some(cause) => SubjectHealth::Good(cause),
                 // A load balancer is polled as a node only while no member can be read.
                 None if state.setup.configured.contains(node) && state.nodes.iter().all(|one| one.name != *node) => {
-                    Verdict::Good(format!("tidegate no longer polls {node} as a node."))
+                    SubjectHealth::Good(format!("tidegate no longer polls {node} as a node."))
                 }
                 // The other nodes drop a dead member from their views after 30 minutes.
-                None if check.is_incomplete() => Verdict::Bad(alerts.of_node(node, &NodeFault::Missing)),
+                None if check.is_incomplete() => SubjectHealth::Bad(alerts.of_node(node, &NodeFault::Missing)),
                 None => continue,
             };
-            has_missing |= matches!(verdict, Verdict::Bad(_));
+            has_missing |= matches!(verdict, SubjectHealth::Bad(_));
             verdicts.insert(subject.clone(), verdict);
         }
         let is_open = self.subjects.get(cluster).is_some_and(Tracked::is_open);
         let verdict = match check.node_faults.first_key_value() {
             // The fault of a node hides whether the views agree, so an open issue of the cluster stays open.
             Some((node, fault)) if is_open && check.cluster_fault.is_none() => {
-                Verdict::Bad(alerts.of_node(node, fault))
+                SubjectHealth::Bad(alerts.of_node(node, fault))
             }
             _ => match alerts.of_cluster().filter(|_| is_open || !has_missing) {
-                Some(details) => Verdict::Bad(details),
-                None => Verdict::Good(check.cause()),
+                Some(details) => SubjectHealth::Bad(details),
+                None => SubjectHealth::Good(check.cause()),
             },
         };
         verdicts.insert(cluster.clone(), verdict);
@@ -316,11 +322,11 @@ impl ClusterConsensus {
         warning: SetupWarning,
         cluster: &Resource,
         state: &ClusterState,
-    ) -> Option<(Resource, Verdict)> {
+    ) -> Option<(Resource, SubjectHealth)> {
         let subject = warning.resource(cluster);
         let verdict = match warning.details(cluster, state) {
-            Some(details) => Verdict::Bad(IssueDetails { severity: self.severity(&subject), ..details }),
-            None => self.subjects.get(&subject).map(|_| Verdict::Good(warning.recovery(state)))?,
+            Some(details) => SubjectHealth::Bad(IssueDetails { severity: self.severity(&subject), ..details }),
+            None => self.subjects.get(&subject).map(|_| SubjectHealth::Good(warning.recovery(state)))?,
         };
         Some((subject, verdict))
     }
@@ -335,7 +341,7 @@ impl ClusterConsensus {
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
             tracked.clear_unknown();
-            tracked.state.summary = Some(details.summary.clone());
+            tracked.state.details = Some(Box::new(details.clone()));
             tracked.state.is_brief = opening.may_converge && tracked.state.lasted(times.at) < BRIEF;
             if tracked.state.add_bad(times.at, opening.span) && opening.is_allowed && !tracked.is_open() {
                 tracked.open(times.at - tracked.state.lasted(times.at).max(alert::waited(details)));
@@ -420,7 +426,10 @@ impl Detector for ClusterConsensus {
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         let pending = |subject: &Resource, summary| PendingIssue::new(subject.clone(), self.severity(subject), summary);
         let faults = self.subjects.without_issue(cluster).filter_map(|(subject, streak)| {
-            Some(PendingIssue { is_observation: streak.is_brief, ..pending(subject, streak.summary.as_ref()?) })
+            Some(PendingIssue {
+                is_observation: streak.is_brief,
+                ..PendingIssue::of(subject.clone(), streak.details.as_deref()?.clone())
+            })
         });
         let stalls = self.clusters.without_issue(cluster).flat_map(|(_, history)| &history.stalls);
         let all = faults.chain(stalls.map(|(subject, summary)| pending(subject, summary)));

@@ -6,7 +6,7 @@ use tidegate_event::{Event, IssueEvent, Sample, Signal};
 use crate::figure::duration;
 use crate::resources::Resources;
 use crate::{BlindSpot, Detector, Finding, Inputs};
-use volume::{Rules, Verdict, Volume};
+use volume::{ForecastChange, Rules, Volume};
 
 mod alert;
 mod builder;
@@ -77,19 +77,19 @@ impl DiskFullSoon {
             volume.advance(times).then(|| volume.measure(&self.rules, quotient, at))
         });
         match verdict {
-            None | Some(Verdict::Same) => {}
+            None | Some(ForecastChange::Same) => {}
             Some(verdict) => self.report(&verdict, sample, findings),
         }
     }
 
     #[cold]
-    fn report(&mut self, verdict: &Verdict, sample: &Sample, findings: &mut Vec<Finding>) {
-        let is_within_limit = matches!(verdict, Verdict::Met(estimate) if estimate.recovering);
+    fn report(&mut self, verdict: &ForecastChange, sample: &Sample, findings: &mut Vec<Finding>) {
+        let is_within_limit = matches!(verdict, ForecastChange::Met(estimate) if estimate.recovering);
         let condition = match verdict {
-            Verdict::Same => return,
-            Verdict::Met(estimate) => alert::met(&self.settings, &sample.resource, estimate),
-            Verdict::NoTrend => alert::no_trend(),
-            Verdict::Cleared(estimate) => alert::cleared(&self.settings, estimate),
+            ForecastChange::Same => return,
+            ForecastChange::Met(estimate) => alert::met(&self.settings, &sample.resource, estimate),
+            ForecastChange::NoTrend => alert::no_trend(),
+            ForecastChange::Cleared(estimate) => alert::cleared(&self.settings, estimate),
         };
         findings.push(self.volumes.measured(&sample.resource, condition, is_within_limit, sample.at));
     }

@@ -7,6 +7,8 @@ use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, S
 pub use crate::by_cluster::ByCluster;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
+use crate::compose::GONE;
+pub use crate::compose::UNSTABLE;
 pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
 pub use crate::consumer_reading::{
     Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, Exposure, GroupDetails, MIN_CHECKPOINT,
@@ -18,8 +20,6 @@ pub use crate::inputs::markers;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::payloads::{Advice, Deployment, Restarts};
 pub use crate::lagging::{LagIncident, LagNote};
-use crate::ledger::content::GONE;
-pub use crate::ledger::content::UNSTABLE;
 pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;

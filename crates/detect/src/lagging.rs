@@ -5,7 +5,7 @@ use tidegate_event::internal::{as_catching_up, with_incident};
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
 
 pub(crate) use self::alert::CHECK_PROJECTION;
-use self::progress::{Problem, Progress, Verdict};
+use self::progress::{ConsumerHealth, Problem, Progress};
 pub use self::reading::{Lag, LagIncident, LagNote, LagReading};
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
@@ -85,27 +85,29 @@ impl ConsumerLaggingBuilder {
         let is_open = consumer.is_open();
         consumer.state.pending = None;
         let problem = match consumer.state.assess(&reading, at) {
-            Verdict::Healthy => {
+            ConsumerHealth::Healthy => {
                 consumer.close();
                 consumer.state.close();
                 let cleared = || Condition::cleared(alert::resolution(former, &reading));
                 return findings.extend(is_open.then(|| Finding::new(key(), cleared(), sample.at)));
             }
-            Verdict::Settling if is_open => {
+            ConsumerHealth::Settling if is_open => {
                 consumer.state.is_settling = true;
                 return findings.push(waiting_to_close(key(), &alert::resolution(former, &reading), sample.at));
             }
-            Verdict::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
-            Verdict::Pending(problem) if is_open && former == Some(problem) => problem,
+            ConsumerHealth::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
+            ConsumerHealth::Pending(problem) if is_open && former == Some(problem) => problem,
             // The lag is too high again, but one reading does not show that the consumer has stopped.
-            Verdict::Pending(Problem::Stopped | Problem::FallingBehind) if is_open && consumer.state.is_settling => {
+            ConsumerHealth::Pending(Problem::Stopped | Problem::FallingBehind)
+                if is_open && consumer.state.is_settling =>
+            {
                 Problem::FallingBehind
             }
-            Verdict::Pending(problem) => {
+            ConsumerHealth::Pending(problem) => {
                 consumer.state.pending = Some((problem, reading));
                 return;
             }
-            Verdict::Confirmed(_) | Verdict::Settling | Verdict::Undecided => return,
+            ConsumerHealth::Confirmed(_) | ConsumerHealth::Settling | ConsumerHealth::Undecided => return,
         };
         let state = &mut consumer.state;
         // The alert about the store may be acknowledged, so a consumer that stays dead needs its own.
@@ -191,8 +193,11 @@ impl Detector for ConsumerLagging {
             let assumed = if is_early { Problem::FallingBehind } else { *problem };
             let details = self.settings.details(resource, assumed, reading, progress);
             let behind = || format!("{} is {}", capitalized(&resource.to_string()), reading.lag);
-            let summary = if is_early { behind() } else { details.summary };
-            Some(PendingIssue::new(resource.clone(), details.severity, summary))
+            let early = || {
+                IssueDetails::new(details.severity, behind())
+                    .with_cause("Its checkpoint is behind the end of its stream.")
+            };
+            Some(PendingIssue::of(resource.clone(), if is_early { early() } else { details }))
         };
         self.consumers.without_issue(cluster).filter_map(pending).collect()
     }

@@ -74,7 +74,7 @@ struct Leadership {
 }
 
 /// The effect of a round.
-enum Verdict {
+enum LeadershipChange {
     Met { changes: usize, leaders: Vec<Name> },
     Cleared { leader: Name },
 }
@@ -131,7 +131,7 @@ impl Tracked<Leadership> {
         leader: &Name,
         round: &ClusterRound<'_>,
         settings: &UnstableLeadershipBuilder,
-    ) -> Option<Verdict> {
+    ) -> Option<LeadershipChange> {
         let at = round.views.at.timestamp_millis();
         let limit = usize::try_from(settings.changes).unwrap_or(usize::MAX);
         let within = to_ms(settings.within);
@@ -155,7 +155,7 @@ impl Tracked<Leadership> {
         let is_open = self.is_open();
         if is_open && quiet >= within {
             self.close();
-            return Some(Verdict::Cleared { leader: leader.clone() });
+            return Some(LeadershipChange::Cleared { leader: leader.clone() });
         }
         if !is_open && self.state.counted_changes(&round.state, settings, at) >= limit {
             let mut times = self.state.changes.iter().map(|(change, _)| *change);
@@ -166,7 +166,7 @@ impl Tracked<Leadership> {
         let recent = self.state.changes.iter().filter(|(change, _)| (at - change).abs() < within);
         let changes = recent.clone().count();
         let former = recent.map(|(_, former)| former.clone());
-        Some(Verdict::Met { changes, leaders: former.chain([leader.clone()]).collect() })
+        Some(LeadershipChange::Met { changes, leaders: former.chain([leader.clone()]).collect() })
     }
 }
 
@@ -241,8 +241,8 @@ impl UnstableLeadership {
         });
         let condition = match verdict {
             None => return,
-            Some(Verdict::Met { changes, leaders }) => Condition::Met(self.details(views, changes, &leaders)),
-            Some(Verdict::Cleared { leader }) => {
+            Some(LeadershipChange::Met { changes, leaders }) => Condition::Met(self.details(views, changes, &leaders)),
+            Some(LeadershipChange::Cleared { leader }) => {
                 let cause =
                     format!("The leader is {leader}, and no change was seen for {}.", duration(settings.within));
                 Condition::Cleared { cause, evidence: Vec::new() }

@@ -9,7 +9,7 @@ use crate::common::{Common, common_settings};
 use crate::figure::{duration, on};
 use crate::resources::Resources;
 use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
-use growth::{Clients, Leak, START, Verdict};
+use growth::{Clients, Leak, LeakChange, START};
 
 mod growth;
 #[cfg(test)]
@@ -108,14 +108,14 @@ impl ClientLeak {
         let now = number(sample.value());
         let condition = match verdict {
             None => return,
-            Some(Verdict::Met(leak)) => Condition::Met(self.details(&sample.resource, leak, sample.value())),
-            Some(Verdict::Fallen) => Condition::cleared(format!("The open {noun} have fallen to {now}.")),
-            Some(Verdict::Steady(_)) => {
+            Some(LeakChange::Met(leak)) => Condition::Met(self.details(&sample.resource, leak, sample.value())),
+            Some(LeakChange::Fallen) => Condition::cleared(format!("The open {noun} have fallen to {now}.")),
+            Some(LeakChange::Steady(_)) => {
                 let time = duration(self.settings.open_after);
                 Condition::cleared(format!("The open {noun} have not grown for {time}, and are at {now}."))
             }
         };
-        let grew_at = if let Some(Verdict::Steady(at)) = verdict { at } else { None };
+        let grew_at = if let Some(LeakChange::Steady(at)) = verdict { at } else { None };
         findings.push(self.nodes.finding(&sample.resource, condition, sample.at).last_seen(grew_at));
     }
 

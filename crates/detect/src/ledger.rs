@@ -7,17 +7,17 @@ use tidegate_event::internal::{
     self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times, steady_times,
 };
 use tidegate_event::{
-    Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
+    Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Name, Origin, Resource, Sample,
+    Stability, time,
 };
 
-use crate::kinds::commands::Platforms;
-use crate::kinds::notes::Notes;
+use crate::compose::{Composer, Phase, Report};
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
-use crate::{Condition, Finding};
+use crate::{Condition, Finding, IssueDetails};
 
 mod clusters;
-pub(crate) mod content;
+mod content;
 mod entry;
 #[cfg(test)]
 mod properties;
@@ -70,11 +70,7 @@ pub struct Ledger {
     closed: Closed,
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
-    notes: Notes,
-    platforms: Platforms,
-    clusters: clusters::Clusters,
-    /// The detectors' remedies of the issues that have safer advice instead.
-    replaced_remedies: BTreeMap<IssueKey, Name>,
+    composer: Composer,
     labels: ResourceLabels,
     /// The sum of the steps of the machine's clock; `None` before the first.
     clock_offset: Option<TimeDelta>,
@@ -106,10 +102,7 @@ impl Ledger {
             retired: BTreeMap::new(),
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
-            notes: Notes::default(),
-            platforms: Platforms::default(),
-            clusters: BTreeMap::new(),
-            replaced_remedies: BTreeMap::new(),
+            composer: Composer::default(),
             labels: ResourceLabels::default(),
             clock_offset: None,
         }
@@ -215,13 +208,13 @@ impl Ledger {
     /// Records the index merges, scavenges and platforms that a sample reports. Ignores other samples.
     #[inline]
     pub fn observe(&mut self, sample: &Sample) {
-        self.notes.observe(sample);
-        self.platforms.observe(sample);
+        self.composer.notes.observe(sample);
+        self.composer.platforms.observe(sample);
     }
 
     /// Records the versions of a cluster, which select the name of its service in remedies.
     pub fn observe_gossip(&mut self, views: &ClusterViews) {
-        self.platforms.observe_gossip(views);
+        self.composer.platforms.observe_gossip(views);
     }
 
     /// Returns the labels that it adds to findings.
@@ -239,15 +232,13 @@ impl Ledger {
         for (key, entry) in self.open.iter_mut().filter(|(key, _)| is_selected(key) && !is_of_integration(key)) {
             let labels = saved(&self.labels.apply(entry.last.key.clone())).source_labels.clone();
             if labels != saved(&entry.last.key).source_labels {
-                let mut content = Content::latest(entry);
-                content.saved.source_labels = labels;
-                entry.pending = Some(content);
+                entry.report.saved.source_labels = labels;
                 // Labels select the overrides of a detector.
                 entry.reconfigured_at = Some(at);
                 changed.push(key.clone());
             }
         }
-        changed.iter().filter_map(|key| self.emit_pending(key, at)).collect()
+        changed.iter().filter_map(|key| self.update(key, true, at)).collect()
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.
@@ -268,58 +259,67 @@ impl Ledger {
         }
         let times =
             self.open.get(&finding.key).map_or_else(|| opening_times(&finding), |entry| entry.times_after(&finding));
-        let Finding { key, mut condition, at } = finding;
+        let Finding { key, condition, at } = finding;
         let mut key = self.labels.apply(key);
         set_times(&mut key, times);
-        if let Condition::Met(details) = &mut condition {
-            key = self.with_polled_node(key, details);
-            details.remedy = self.remedy(&key, details.remedy.clone());
-        }
         if is_open {
             self.waiting.insert(key.clone());
         }
         match condition {
-            Condition::Met(details) if !is_open => {
-                let episode = EpisodeId::new(at, self.random.bytes());
-                let is_unstable =
-                    self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
-                let opening = Content::of(&key, details, self.notes(&key), is_unstable).into_event(key, episode, at);
-                let opened_at = time::truncate(since).min(opening.at);
-                Some(self.record(IssueEvent { opened_at, ..opening }, at))
-            }
             Condition::Met(details) => {
-                let notes = self.notes(&key);
-                let entry = self.open.get_mut(&key)?;
-                let is_back = entry.gone.take().is_some();
-                let content = Content::of(&key, details, notes, entry.is_unstable);
-                let is_steady = self.is_steady && key.origin() == Origin::Own;
-                let content = if is_steady { entry.with_steady_severity(content, at) } else { content };
-                self.update(&key, content, is_back, at)
+                let key = self.with_polled_node(key, &details);
+                if is_open { self.confirm(&key, details, at) } else { Some(self.begin(key, details, since, at)) }
             }
             Condition::Unknown { why } => {
-                let entry = self.open.get(&key).filter(|entry| entry.gone.is_none())?;
-                let content =
-                    if saved(&key).within_limit { Content::recovered(entry, why) } else { Content::stale(entry, why) };
-                self.update(&key, content.with_times(times), false, at)
+                let report = &mut self.open.get_mut(&key).filter(|entry| entry.gone.is_none())?.report;
+                report.saved.times = times;
+                report.enter(if saved(&key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
+                self.update(&key, false, at)
             }
             Condition::Cleared { cause, evidence } => {
-                let entry = self.open.get_mut(&key)?;
-                let evidence = content::finite(evidence);
                 let is_replaced = internal::is_replaced(&key);
+                let entry = self.open.get_mut(&key).filter(|entry| entry.gone.is_none() || is_replaced)?;
+                (entry.report.saved.times, entry.report.details.evidence) = (times, evidence);
                 if entry.is_unstable && !is_replaced {
-                    if entry.gone.is_some() {
-                        return None;
-                    }
-                    let content = Content { evidence, ..Content::gone(entry, &cause).with_times(times) };
-                    entry.gone = Some((at, cause));
-                    return self.update(&key, content, true, at);
+                    entry.gone = Some((at, cause.clone()));
+                    entry.report.enter(Phase::Gone(cause));
+                    return self.update(&key, true, at);
                 }
-                let mut event = IssueEvent { evidence, ..entry.closing(cause, at) };
-                set_times(&mut event.key, times);
-                self.closed_at.extend((!is_replaced).then_some((key, at)));
-                Some(self.record(event, at))
+                self.closed_at.extend((!is_replaced).then(|| (key.clone(), at)));
+                self.close(&key, &cause, at)
             }
         }
+    }
+
+    /// Opens an episode.
+    fn begin(&mut self, key: IssueKey, details: IssueDetails, since: DateTime<Utc>, at: DateTime<Utc>) -> IssueEvent {
+        let episode = EpisodeId::new(at, self.random.bytes());
+        let is_unstable =
+            self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
+        let report = Report::new(&key, details, is_unstable);
+        let opening = self.compose(&key, &report).into_event(key.clone(), episode, at);
+        let opening = self.record(IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening }, at);
+        if let Some(entry) = self.open.get_mut(&opening.key) {
+            (entry.report, entry.subject) = (report, key);
+        }
+        opening
+    }
+
+    /// Updates an open issue whose problem still exists.
+    fn confirm(&mut self, key: &IssueKey, mut details: IssueDetails, at: DateTime<Utc>) -> Option<IssueEvent> {
+        let entry = self.open.get_mut(key)?;
+        let is_back = entry.gone.take().is_some();
+        if self.is_steady && key.origin() == Origin::Own {
+            details.severity = entry.steady_severity(details.severity, at);
+        }
+        let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
+        let is_same = before.details.remedy == entry.report.details.remedy;
+        if before.sent_remedy.is_some() && is_same && self.composer.cluster(key).is_none() {
+            (entry.report.sent_remedy, entry.report.saved.circumstances) =
+                (before.sent_remedy, before.saved.circumstances);
+        }
+        entry.subject = key.clone();
+        self.update(key, is_back, at)
     }
 
     /// Returns the update of an open issue that waits for its time, as an event at `at`.
@@ -333,7 +333,7 @@ impl Ledger {
     pub fn tick(&mut self, now: DateTime<Utc>) -> Vec<IssueEvent> {
         let interval = self.update_interval;
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
-        self.notes.expire(now);
+        self.composer.notes.expire(now);
         let due = |entry: &Entry| {
             (entry.pending.is_some() && entry.is_due(now, interval)) || entry.is_lower(now) || entry.is_gone(now)
         };
@@ -368,10 +368,9 @@ impl Ledger {
         Some(event)
     }
 
-    /// Returns the sentences to add to the cause of an issue.
-    fn notes(&self, key: &IssueKey) -> String {
-        let current = self.open.values().filter(|entry| entry.gone.is_none());
-        self.notes.of(key, current.map(|entry| &entry.last))
+    fn compose(&self, key: &IssueKey, report: &Report) -> Content {
+        let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
+        Content::new(report, self.composer.compose(key, report, current))
     }
 
     /// Returns whether `symptom` is explained by another open issue.
@@ -385,13 +384,12 @@ impl Ledger {
         let entry = self.open.get_mut(key)?;
         if entry.is_gone(now) {
             let (_, cause) = entry.gone.take()?;
-            let event = entry.closing(format!("{cause} The problem has not recurred for 15 minutes."), now);
             self.closed_at.insert(key.clone(), now);
-            return Some(self.record(event, now));
+            return self.close(key, &format!("{cause} The problem has not recurred for 15 minutes."), now);
         }
         if entry.is_lower(now) {
-            let (severity, _) = entry.lower?;
-            entry.pending = Some(Content { severity, ..Content::latest(entry) });
+            (entry.report.details.severity, _) = entry.lower?;
+            return self.update(key, true, now);
         }
         self.emit_pending(key, now)
     }
@@ -422,7 +420,7 @@ impl Ledger {
         let cluster = Resource::new().with_cluster(cluster);
         self.closed_at.retain(|issue, _| !cluster.covers(issue.resource()));
         self.labels.remove(&cluster);
-        self.platforms.remove(&cluster);
+        self.composer.platforms.remove(&cluster);
         self.forget_cluster(&cluster);
     }
 
@@ -433,8 +431,10 @@ impl Ledger {
 
     /// Closes an issue without a finding, for example because its detector was removed from the configuration.
     pub fn close(&mut self, key: &IssueKey, cause: &str, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let event = self.open.get(key)?.closing(cause.to_owned(), at);
-        Some(self.record(event, at))
+        self.open.get_mut(key)?.report.enter(Phase::Closed(cause.to_owned()));
+        let entry = self.open.get(key)?;
+        let event = self.compose(&entry.subject, &entry.report).into_next(&entry.last, at);
+        Some(self.record(IssueEvent { state: IssueState::Closed, ..event }, at))
     }
 
     /// Closes the [recovering](Self::is_recovering) issues now, each with the cause of its recovery.
@@ -448,10 +448,10 @@ impl Ledger {
         is_selected: impl Fn(&IssueKey) -> bool,
         at: DateTime<Utc>,
     ) -> Vec<IssueEvent> {
-        let closing = |entry: &Entry| entry.gone.as_ref().map(|(_, cause)| entry.closing(cause.clone(), at));
-        let events: Vec<IssueEvent> =
-            self.open.values().filter(|entry| is_selected(&entry.last.key)).filter_map(closing).collect();
-        events.into_iter().map(|event| self.record(event, at)).collect()
+        let gone = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.gone.as_ref()?.1.clone())));
+        let selected: Vec<_> =
+            gone.filter(|(key, _)| self.find(key).is_some_and(|last| is_selected(&last.key))).collect();
+        selected.iter().filter_map(|(key, cause)| self.close(key, cause, at)).collect()
     }
 
     /// Returns the last event of each open issue, sorted by key.
@@ -487,9 +487,10 @@ impl Ledger {
             })
     }
 
-    /// Updates an open issue now, or stores the update for later.
-    fn update(&mut self, key: &IssueKey, content: Content, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
+    /// Composes an open issue from its report. Returns the update, or stores it for later.
+    fn update(&mut self, key: &IssueKey, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let interval = self.update_interval;
+        let content = self.open.get(key).map(|entry| self.compose(&entry.subject, &entry.report))?;
         let entry = self.open.get_mut(key)?;
         let must_repeat = std::mem::take(&mut entry.must_repeat);
         if content.equals(&entry.last) && !must_repeat {
@@ -498,6 +499,7 @@ impl Ledger {
         }
         let at_once = at_once || must_repeat || entry.is_urgent(&content);
         entry.pending = Some(content);
+        self.waiting.insert(key.clone());
         if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
     }
 
@@ -522,7 +524,6 @@ impl Ledger {
                 event = event.with_acknowledgement(Some(given));
             }
             self.waiting.remove(&event.key);
-            self.replaced_remedies.remove(&event.key);
             self.closed.insert(event.episode);
             return event;
         }

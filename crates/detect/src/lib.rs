@@ -65,6 +65,7 @@ mod by_cluster;
 mod clock;
 mod cluster;
 mod common;
+mod compose;
 mod consensus;
 mod consumer_reading;
 mod coverage;

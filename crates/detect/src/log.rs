@@ -7,7 +7,7 @@ use tidegate_event::internal::{MACHINE_LABEL, configured_resource, is_same_node,
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
 
 use crate::clock::LONGEST_DELAY;
-use crate::ledger::content::without_notes;
+use crate::compose::reported;
 use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails, pod};
 
@@ -85,19 +85,12 @@ impl State for LoggedIssue {
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
-        // The cause of a stale issue is about missing data. It would be false at the next sign of the node.
-        let cause = if issue.stale {
-            format!("The node first logged this at {}.", figure::time(issue.opened_at))
-        } else {
-            without_notes(issue).to_owned()
-        };
-        self.details = Some(IssueDetails {
-            severity: issue.severity,
-            summary: issue.summary.clone(),
-            cause,
-            remedy: issue.remedy.clone(),
-            evidence: issue.evidence.clone(),
-        });
+        // Earlier versions saved only the cause about the missing data. It would be false at the next sign of the node.
+        let mut details = reported(issue);
+        if issue.stale && details.cause == issue.cause {
+            details.cause = format!("The node first logged this at {}.", figure::time(issue.opened_at));
+        }
+        self.details = Some(details);
         self.opened_before_start = Some(issue.opened_at.timestamp_millis());
         self.last_before_start = issue.last_seen_at().map(|at| at.timestamp_millis());
         self.reason.clone_from(&saved(&issue.key).reason);

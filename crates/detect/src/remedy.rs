@@ -76,6 +76,17 @@ impl Remedy {
         self.write(resource, None)
     }
 
+    /// Returns the text without a sample; `None` if a command would lack the node. `special`: the command for the cause.
+    pub(crate) fn of_node(&self, resource: &Resource, special: Option<fn(&Target<'_>) -> String>) -> Option<Name> {
+        match self {
+            Self::Text(text) => Some(text.clone()),
+            Self::Command { write, plain_nodes } => resource
+                .node
+                .as_ref()
+                .map(|_| special.unwrap_or(*write)(&Target::new(resource, None, plain_nodes)).into()),
+        }
+    }
+
     /// Returns the text for a cause with its own command, unless a text is configured.
     pub(crate) fn text_with(&self, write: fn(&Target<'_>) -> String, sample: &Sample) -> Name {
         match self {

@@ -10,7 +10,7 @@ use crate::resources::{Resources, Times, Tracked};
 use crate::sequence::Rules;
 use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, PendingIssue};
 use alert::Nodes;
-use follower::{Follower, Lag, Verdict};
+use follower::{Follower, Lag, LagChange};
 
 mod alert;
 mod builder;
@@ -101,9 +101,9 @@ impl ReplicationLag {
             self.nodes.update(resource, ms, round)
         };
         let condition = match verdict {
-            None | Some(Verdict::Same) => return,
-            Some(Verdict::Met(behind)) => Condition::Met(nodes.met(&self.settings, lag, behind)),
-            Some(Verdict::Cleared) => nodes.cleared(&self.settings, lag),
+            None | Some(LagChange::Same) => return,
+            Some(LagChange::Met(behind)) => Condition::Met(nodes.met(&self.settings, lag, behind)),
+            Some(LagChange::Cleared) => nodes.cleared(&self.settings, lag),
         };
         let has_caught_up = lag.leads || lag.bytes() < self.settings.close().limit();
         findings.push(self.nodes.measured(resource, condition, has_caught_up, at));
@@ -147,8 +147,7 @@ impl Detector for ReplicationLag {
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         let pending = |(resource, follower): (&Resource, &Follower)| {
-            let summary = alert::summary(resource, &self.settings, follower.pending()?);
-            Some(PendingIssue::new(resource.clone(), self.settings.common.severity, summary))
+            Some(PendingIssue::of(resource.clone(), alert::pending(resource, &self.settings, follower.pending()?)))
         };
         self.nodes.without_issue(cluster).filter_map(pending).collect()
     }

@@ -1,12 +1,12 @@
 //! The advice for clusters in which the start of a node can erase events or end the writes. It replaces other advice.
 
-use tidegate_event::internal::{Kind, is_name_of, node_names};
+use tidegate_event::internal::{Circumstances, Kind, is_name_of, node_names};
 use tidegate_event::{ClusterState, IssueKey, Name};
 
-use crate::ClusterConsensus;
 use crate::consensus::list;
 use crate::kinds::commands::{RECOVERY, STATUS};
 use crate::remedy::plain_name;
+use crate::{ClusterConsensus, EventsLost};
 
 /// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
 pub(crate) const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
@@ -41,9 +41,21 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Op
         "If {} has run with `ClusterSize=1`, start no node yet, and follow {RECOVERY}. Otherwise: ",
         plain_name(leader)
     );
-    // After a restart, the issue has only the remedy that was sent.
-    let usual = advice.as_deref().unwrap_or(own);
-    Some(format!("{condition}{}", usual.strip_prefix(&condition).unwrap_or(usual)))
+    Some(condition + advice.as_deref().unwrap_or(own))
+}
+
+/// Returns the facts on which the advice of an issue depends. The detector of a loss of events writes that advice itself.
+pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey) -> Circumstances {
+    let is_about_loss = Kind::of(issue).is_some_and(|kind| kind.name == EventsLost::KIND);
+    if !is_about_loss && for_issue(state, issue, "").is_none() {
+        return Circumstances::default();
+    }
+    Circumstances {
+        is_outage: false,
+        has_lone_leader: state.lone_leader.is_some(),
+        had_lone_leader: state.former_lone_leader.is_some(),
+        last_copies: u8::try_from(state.last_copies().len()).unwrap_or(u8::MAX),
+    }
 }
 
 fn replacement(state: &ClusterState, issue: &IssueKey) -> Option<String> {

@@ -18,7 +18,7 @@ use crate::{
     BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, PendingIssue,
     Threshold,
 };
-use consumer::{Consumer, Kind, Stall, Verdict};
+use consumer::{Consumer, Kind, Stall, StallChange};
 use services::Services;
 pub use services::omit_stalled_streams;
 pub use subsystem::PART as SUBSYSTEM_PART;
@@ -198,19 +198,19 @@ impl Stalled {
         });
         let mut incident = None;
         let condition = match verdict {
-            None | Some(Verdict::Same) => return,
-            Some(Verdict::Met(mut stall)) => {
+            None | Some(StallChange::Same) => return,
+            Some(StallChange::Met(mut stall)) => {
                 incident = stall.incident.take();
                 Condition::Met(self.details(&resource, stall, sample))
             }
-            Some(Verdict::Settling(cause)) => {
+            Some(StallChange::Settling(cause)) => {
                 return findings.push(waiting_to_close(
                     IssueKey::new(self.kind(), resource.into_owned()),
                     cause,
                     sample.at,
                 ));
             }
-            Some(Verdict::Recovered(cause)) => {
+            Some(StallChange::Recovered(cause)) => {
                 if left.is_some_and(|issue| self.services.keep_open(&resource, issue, cause)) {
                     return;
                 }
@@ -305,7 +305,8 @@ impl Detector for Stalled {
         let pending = |(resource, consumer): (&Resource, &Consumer)| {
             let (problem, severity) = consumer.pending.as_ref()?;
             let summary = format!("{} {problem}", capitalized(&resource.to_string()));
-            Some(PendingIssue::new(resource.clone(), self.settings.common.severity.unwrap_or(*severity), summary))
+            let details = IssueDetails::new(self.settings.common.severity.unwrap_or(*severity), summary);
+            Some(PendingIssue::of(resource.clone(), details.with_cause("The last measurements show no progress.")))
         };
         let subsystem = self.subsystem.iter().flat_map(|subsystem| subsystem.pending(cluster));
         subsystem.chain(self.consumers.without_issue(cluster).filter_map(pending)).collect()

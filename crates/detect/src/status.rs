@@ -1,5 +1,6 @@
 //! The present values of a detector, for the status page and the commands.
 
+use crate::IssueDetails;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Reading, Resource, Severity};
 
@@ -105,11 +106,22 @@ pub struct PendingIssue {
     pub summary: String,
     /// Whether healthy clusters show this too, such as one high sample. It then does not change the health verdict.
     pub is_observation: bool,
+    /// The measured values, in sentences.
+    pub cause: Option<String>,
+    /// The recommended action.
+    pub remedy: Option<Name>,
 }
 
 impl PendingIssue {
     /// Creates a pending issue.
     pub fn new(resource: Resource, severity: Severity, summary: impl Into<String>) -> Self {
-        Self { resource, severity, summary: summary.into(), is_observation: false }
+        Self { resource, severity, summary: summary.into(), is_observation: false, cause: None, remedy: None }
+    }
+
+    /// Creates a pending issue with the texts that its issue would have.
+    pub fn of(resource: Resource, details: IssueDetails) -> Self {
+        let IssueDetails { severity, summary, cause, remedy, .. } = details;
+        let (cause, remedy) = ((!cause.is_empty()).then_some(cause), (!remedy.is_empty()).then_some(remedy));
+        Self { cause, remedy, ..Self::new(resource, severity, summary) }
     }
 }

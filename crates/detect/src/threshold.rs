@@ -17,7 +17,7 @@ use crate::scope::Parts;
 use crate::sequence::Rules;
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use measure::Part;
-use series::{Details, Series, Verdict};
+use series::{Crossing, Details, Series};
 
 mod builder;
 mod measure;
@@ -161,7 +161,7 @@ impl Threshold {
             Some((series.measure(&self.rules, quotient, at, at - age), quotient))
         });
         match measured {
-            None | Some((Verdict::Same, _)) => {}
+            None | Some((Crossing::Same, _)) => {}
             Some((verdict, quotient)) => self.report(verdict, quotient, &resource, sample, findings),
         }
     }
@@ -188,7 +188,7 @@ impl Threshold {
     #[cold]
     fn report(
         &mut self,
-        verdict: Verdict,
+        verdict: Crossing,
         quotient: Quotient,
         resource: &Resource,
         sample: &Sample,
@@ -200,7 +200,7 @@ impl Threshold {
         let restarts = details.and_then(|details| details.restarts);
         let has_stayed_up = restarts.is_some_and(|restarts| restarts.have_ended);
         let note = match verdict {
-            Verdict::Cleared => self.close.closed(&limit, "samples"),
+            Crossing::Cleared => self.close.closed(&limit, "samples"),
             _ if has_stayed_up => " The node has stayed up since its last start.".to_owned(),
             _ if figures.value > figures.open => self.began(resource),
             _ => self.close.closes(&limit, "samples"),
@@ -215,7 +215,7 @@ impl Threshold {
         }
         cause.push_str(&note);
         let evidence = self.measure.evidence(quotient, figures.open, figures.reason);
-        let condition = if verdict == Verdict::Cleared {
+        let condition = if verdict == Crossing::Cleared {
             Condition::Cleared { cause, evidence }
         } else {
             let summary = self.wording.summary(&figures);
@@ -294,7 +294,10 @@ impl Detector for Threshold {
         let pending = |(resource, series): (&Resource, &Series)| {
             let (since, value) = series.pending()?;
             let figures = self.figures(resource, value, Some(series.details()));
-            let pending = PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures));
+            let mut pending = PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures));
+            pending.cause = Some(self.wording.cause(&figures));
+            pending.remedy =
+                self.remedy.of_node(resource, figures.reason.and_then(|reason| self.refinements.remedy(reason)));
             let is_new = self.series.now().is_none_or(|now| now - since < SPIKE);
             Some(PendingIssue { is_observation: has_spikes && is_new, ..pending })
         };

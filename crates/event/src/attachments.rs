@@ -53,6 +53,9 @@ pub struct Saved {
     /// Whether its consumer is catching up, so that the issue needs no action.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub catching_up: bool,
+    /// The state of its cluster, as far as its message depends on that.
+    #[serde(skip_serializing_if = "Circumstances::is_usual")]
+    pub circumstances: Circumstances,
     /// When the problem began, and when it was last seen.
     #[serde(flatten)]
     pub times: ProblemTimes,
@@ -68,6 +71,75 @@ pub struct Saved {
     /// Whether the program that runs the router has raised it. It is only set in a key with labels.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub raised: bool,
+}
+
+/// The facts about a cluster whose change makes an open message false. Such a message is edited at once, without a notification.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Circumstances {
+    /// Whether the cluster accepts no writes.
+    pub is_outage: bool,
+    /// Whether a node stays the leader without showing a majority.
+    pub has_lone_leader: bool,
+    /// Whether such a node has stopped since.
+    pub had_lone_leader: bool,
+    /// The number of nodes that may have the last copy of lost events.
+    pub last_copies: u8,
+}
+
+impl Circumstances {
+    /// Returns whether none of the facts applies.
+    pub fn is_usual(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Returns the circumstances of a message that lists two issues.
+    pub fn or(self, other: Self) -> Self {
+        Self {
+            is_outage: self.is_outage || other.is_outage,
+            has_lone_leader: self.has_lone_leader || other.has_lone_leader,
+            had_lone_leader: self.had_lone_leader || other.had_lone_leader,
+            last_copies: self.last_copies.max(other.last_copies),
+        }
+    }
+
+    /// Sets them in a key.
+    pub fn apply(self, mut key: IssueKey) -> IssueKey {
+        if key.saved().circumstances != self {
+            key.saved_mut().circumstances = self;
+        }
+        key
+    }
+}
+
+/// The texts that a detector has reported, where they differ from those of the event.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reported {
+    /// The summary.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The cause.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The remedy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<Name>,
+}
+
+impl Reported {
+    /// Returns those of an event; `None` if no text differs, or an earlier version has saved the event.
+    pub fn of(issue: &IssueEvent) -> Option<&Self> {
+        issue.key.transient().reported.as_deref()
+    }
+
+    /// Attaches them to an event. They are not in its JSON form.
+    pub fn attach(self, issue: &mut IssueEvent) {
+        let reported = (self != Self::default()).then_some(self);
+        if Self::of(issue) != reported.as_ref() {
+            issue.key.transient_mut().reported = reported.map(Arc::new);
+        }
+    }
 }
 
 /// The values of an issue from which a template selects its channel or responders.
@@ -131,6 +203,7 @@ pub(crate) struct Transient {
     pub(crate) nodes: Option<Arc<[Name]>>,
     /// The event that a plain one stands for.
     pub(crate) full: Option<Arc<IssueEvent>>,
+    pub(crate) reported: Option<Arc<Reported>>,
     /// `None` until the machine's clock is set.
     pub(crate) steady: Option<Box<SteadyTimes>>,
     /// The hash of the router's name, for the ID in a pager.

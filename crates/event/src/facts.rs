@@ -89,6 +89,12 @@ impl IssueEvent {
         figure::since(self.began_at(), self.last_seen_at().unwrap_or(self.at))
     }
 
+    /// Like [`since`](Self::since), for a message that is not edited as time passes. An open issue has only its start.
+    #[doc(hidden)]
+    pub fn since_for_message(&self) -> String {
+        if self.is_closed() { self.since() } else { figure::time(self.began_at()) }
+    }
+
     /// Returns the reading that shows how bad the problem is; `None` if no number does.
     pub fn value(&self) -> Option<&Reading> {
         magnitude(&self.evidence)

@@ -1,6 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::attachments::{Addressee, Saved, SteadyTimes, WorstState};
+pub use crate::attachments::{Addressee, Circumstances, Reported, Saved, SteadyTimes, WorstState};
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};
@@ -11,7 +11,7 @@ pub use crate::kind::{
 pub use crate::label_details::label_details;
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
-pub use crate::node_name::{Pod, host, is_name_of, is_same_node, short_host};
+pub use crate::node_name::{Pod, host, is_name_of, is_same_node, may_be_same_node, short_host};
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
@@ -166,6 +166,19 @@ pub fn with_node_address(mut key: IssueKey, address: Option<Name>) -> IssueKey {
 /// Returns the names of the [`nodes`] of an issue, and the address of one that is named by its log.
 pub fn node_names(key: &IssueKey) -> impl Iterator<Item = &Name> {
     nodes(key).iter().chain(&key.saved().node_address)
+}
+
+/// Returns the polled node of an issue, or else the node that the issue itself names.
+pub fn node(key: &IssueKey) -> Option<&Name> {
+    key.saved().node_address.as_ref().or(key.resource().node.as_ref())
+}
+
+/// Returns whether two issues are about the same node. Only names that the gossip has not resolved are compared by their form.
+pub fn share_node(one: &IssueKey, other: &IssueKey) -> bool {
+    let is_resolved = one.saved().node_address.is_some() || other.saved().node_address.is_some();
+    let is_same = |name: &Name, other: &Name| name == other || (!is_resolved && may_be_same_node(name, other));
+    one.resource().cluster == other.resource().cluster
+        && node_names(one).any(|name| node_names(other).any(|other| is_same(name, other)))
 }
 
 /// The label with the configured node, in an issue whose resource is a pod.

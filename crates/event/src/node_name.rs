@@ -66,6 +66,11 @@ pub fn is_name_of(name: &str, address: &str) -> bool {
         || [host(address), short_host(address)].iter().any(|host| host.eq_ignore_ascii_case(name))
 }
 
+/// Returns whether either name can mean the node at the other one. This is the fallback for names without gossip.
+pub fn may_be_same_node(one: &str, other: &str) -> bool {
+    is_name_of(one, other) || is_name_of(other, one)
+}
+
 fn is_pod_at(node: &str, address: &str) -> bool {
     Pod::from_log(node).is_some_and(|pod| {
         let namespace = Pod::from_address(address).and_then(|other| other.namespace);

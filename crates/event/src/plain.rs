@@ -75,6 +75,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         incident: None,
         group: saved.group.as_deref().map(plain_group).map(Arc::new),
         addressee: None,
+        circumstances: saved.circumstances,
         acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
         stability: saved.stability,
         notes: None,

@@ -14,7 +14,7 @@ use crate::advice;
 use crate::consumers::{self, Consumer};
 use crate::lags::{self, ConsumerLag};
 use crate::nodes::{self, Node};
-use crate::verdict::{Problem, Verdict};
+use crate::verdict::{HealthSummary, Problem};
 
 /// The most problems in [`Details`].
 pub(crate) const MAX_ISSUES: usize = 100;
@@ -54,7 +54,7 @@ impl Cluster {
 /// The health report of a cluster, for its page, the API and `tidegate health`.
 #[derive(Debug, Serialize)]
 pub struct Details {
-    pub verdict: Verdict,
+    pub verdict: HealthSummary,
     #[serde(flatten)]
     pub cluster: Cluster,
     pub projections: Vec<Consumer>,
@@ -148,7 +148,7 @@ impl<'a> Reader<'a> {
         let consumers = consumers::list(handle.readings(), &cluster, &parts.issues, now);
         let (subscriptions, projections): (Vec<_>, Vec<_>) =
             consumers.into_iter().partition(|consumer| consumer.stream.is_some());
-        let (mut problems, mut observations) = Problem::list(&parts.issues, pending, &cluster);
+        let (mut problems, mut observations) = Problem::list(&parts.issues, pending);
         for (problem, issue) in problems.iter_mut().zip(&parts.issues).take(MAX_ISSUES) {
             problem.muted = self.is_muted(issue);
         }
@@ -159,7 +159,7 @@ impl<'a> Reader<'a> {
         let awaits_data =
             (cluster.state.is_some() && !is_assessed) || not_watched.iter().any(CoverageLine::awaits_data);
         let consumers = lags::list(handle.readings(), cluster.name.as_ref(), &parts.issues, now);
-        let verdict = Verdict::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
+        let verdict = HealthSummary::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
         problems.truncate(MAX_ISSUES);
         problems.sort_by_key(|problem| problem.recovered);
         observations.truncate(MAX_ISSUES);

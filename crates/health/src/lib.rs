@@ -46,5 +46,5 @@ pub mod internal {
     pub use crate::format::{optional_time, value};
     pub use crate::lags::ConsumerLag;
     pub use crate::nodes::{Health, Latest, Node, Peer};
-    pub use crate::verdict::Verdict;
+    pub use crate::verdict::HealthSummary;
 }

@@ -128,13 +128,13 @@ pub(crate) fn list(
         let node = nodes.entry(Some(member.name.clone())).or_insert_with(|| Node::without_data(&member.name, round_at));
         node.add_state(member, &state);
     }
-    // The issue about a crash loop keeps the first address of its node, and one from a log can name its pod.
-    let name_of = |issue: &IssueEvent, nodes: &BTreeMap<Option<Name>, Node>| match &issue.key.resource().node {
-        name if nodes.contains_key(name) => name.clone(),
-        name => name.as_ref().map(|name| state.resolve(name).map_or(name, |node| &node.name).clone()),
-    };
-    for issue in issues {
-        let name = name_of(issue, &nodes);
+    // The issue about a crash loop keeps the first address of its node. A log may have had no gossip when its issue opened.
+    let names = issues.iter().map(|issue| match tidegate_event::internal::node(&issue.key).cloned() {
+        name if nodes.contains_key(&name) => name,
+        name => name.map(|name| state.resolve(&name).map_or(name.clone(), |node| node.name.clone())),
+    });
+    let names: Vec<Option<Name>> = names.collect();
+    for (issue, name) in issues.iter().zip(&names) {
         let kind = issue.key.kind();
         let adds_node = issue.key.origin() == Origin::Own
             && !rules.contains(kind)
@@ -143,8 +143,8 @@ pub(crate) fn list(
             nodes.entry(name.clone()).or_insert_with(|| Node::without_data(own, issue.at));
         }
     }
-    for issue in issues {
-        if let Some(node) = nodes.get_mut(&name_of(issue, &nodes)) {
+    for (issue, name) in issues.iter().zip(&names) {
+        if let Some(node) = nodes.get_mut(name) {
             node.open_issues += 1;
             node.has_problem |= !issue.is_recovered();
             node.severity = node.severity.max(Some(issue.severity));

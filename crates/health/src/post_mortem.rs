@@ -74,7 +74,6 @@ impl PostMortem {
 
     fn write_summary(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { last, worst, evidence, .. } = self;
-        let duration = span(self.end() - last.opened_at);
         let lasted = last.duration_until(self.now);
         let versions: BTreeSet<_> =
             evidence.nodes.iter().chain(&evidence.changes).filter_map(|node| node.version.as_deref()).collect();
@@ -91,14 +90,7 @@ impl PostMortem {
                     .unwrap_or_default(),
             ),
             ("Opened", time(last.opened_at)),
-            (
-                "Resolved",
-                if last.is_closed() {
-                    format!("{}; the issue was open for {duration}", time(last.at))
-                } else {
-                    format!("not yet, open for {duration}")
-                },
-            ),
+            ("Resolved", if last.is_closed() { time(last.at) } else { "not yet".to_owned() }),
             ("At its start", evidence.opening.clone()),
             ("At its worst", self.worst_at.map(|at| format!("{} ({})", worst.cause, time(at))).unwrap_or_default()),
             // An acknowledgement repeats the last text with a later time.
@@ -155,10 +147,13 @@ impl PostMortem {
         let related = of_kind(TimelineKind::Opened).filter_map(|start| {
             let end = ends.get(&start.episode).copied();
             let overlaps = start.episode != Some(self.last.episode) && !is_late(start.at) && !end.is_some_and(is_early);
-            let severity = start.severity.filter(|_| overlaps)?.to_string();
-            Some([time(start.at), end.map_or("not yet".to_owned(), time), severity, start.summary.clone()])
+            // The entry of a resolution has the worst state.
+            let course = self.timeline.iter().take_while(|_| overlaps).filter(|entry| entry.episode == start.episode);
+            let worst = course.max_by_key(|entry| entry.severity)?;
+            let severity = worst.severity.map(|severity| severity.to_string()).unwrap_or_default();
+            Some([time(start.at), end.map_or("not yet".to_owned(), time), severity, worst.summary.clone()])
         });
-        table(f, "Related issues", ["Opened", "Resolved", "Highest severity", "Worst or last state"], related)?;
+        table(f, "Related issues", ["Opened", "Resolved", "Highest severity", "Summary"], related)?;
         let mut entries: Vec<_> =
             self.timeline.iter().filter(|entry| !is_early(entry.at) && !is_late(entry.at)).collect();
         let is_own = |entry: &TimelineEntry| entry.episode == Some(self.last.episode);

@@ -28,7 +28,7 @@ pub enum HealthState {
 
 #[derive(Debug, Serialize)]
 #[doc(hidden)]
-pub struct Verdict {
+pub struct HealthSummary {
     pub state: HealthState,
     pub text: String,
     /// The number of open and pending issues, without recovered ones.
@@ -38,7 +38,7 @@ pub struct Verdict {
     pub awaits_data: bool,
 }
 
-/// An open or a pending issue. A pending one has no episode, and rarely a cause and a remedy.
+/// An open or a pending issue. A pending one has no episode.
 #[derive(Debug, Serialize)]
 #[non_exhaustive]
 pub struct Problem {
@@ -75,30 +75,16 @@ pub struct Problem {
 
 impl Problem {
     /// Returns the problems and the observations. The open issues keep their order, and pending ones follow by severity.
-    pub(crate) fn list(
-        open: &[&IssueEvent],
-        mut pending: Vec<(Name, PendingIssue)>,
-        cluster: &Cluster,
-    ) -> (Vec<Self>, Vec<Self>) {
+    pub(crate) fn list(open: &[&IssueEvent], mut pending: Vec<(Name, PendingIssue)>) -> (Vec<Self>, Vec<Self>) {
         pending.sort_by_key(|(_, issue)| (issue.is_observation, rank(Some(issue.severity))));
         let mut listed: BTreeSet<_> =
             open.iter().map(|issue| (issue.key.kind().clone(), issue.key.resource().clone())).collect();
         pending.retain(|(kind, issue)| listed.insert((kind.clone(), issue.resource.clone())));
         let (observations, pending): (Vec<_>, Vec<_>) =
             pending.into_iter().partition(|(_, issue)| issue.is_observation);
-        let pending = pending.into_iter().map(|issue| Self::pending(issue).with_setup_texts(cluster));
+        let pending = pending.into_iter().map(Self::pending);
         let problems = open.iter().copied().map(Self::open).chain(pending).collect();
         (problems, observations.into_iter().map(Self::pending).collect())
-    }
-
-    /// Adds the cause and the remedy of a setup warning. `tidegate health` ends before its issue would open.
-    fn with_setup_texts(mut self, cluster: &Cluster) -> Self {
-        let resource = self.resource.without_part();
-        let warning = SetupWarning::ALL.into_iter().find(|warning| warning.resource(&resource) == self.resource);
-        if let Some(details) = warning.and_then(|warning| warning.details(&resource, cluster.state.as_ref()?)) {
-            (self.cause, self.remedy) = (Some(details.cause), Some(details.remedy));
-        }
-        self
     }
 
     /// Returns whether it is about the monitoring, and not about the cluster itself.
@@ -125,7 +111,7 @@ impl Problem {
     }
 
     fn pending((kind, issue): (Name, PendingIssue)) -> Self {
-        let PendingIssue { resource, severity, summary, .. } = issue;
+        let PendingIssue { resource, severity, summary, cause, remedy, .. } = issue;
         Self {
             kind,
             resource,
@@ -138,13 +124,13 @@ impl Problem {
             opened_at: None,
             began_at: None,
             last_seen_at: None,
-            cause: None,
-            remedy: None,
+            cause,
+            remedy,
         }
     }
 }
 
-impl Verdict {
+impl HealthSummary {
     pub(crate) fn new(
         cluster: &Cluster,
         problems: &[Problem],

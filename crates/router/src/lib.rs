@@ -114,7 +114,7 @@ pub use tidegate_delivery::{
 #[doc(hidden)]
 pub use tidegate_delivery::{
     Action, BatchLane, Course, Evidence, Gate, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries,
-    OpenDelivery, Reach, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Verdict, Worst,
+    OpenDelivery, Reach, ReachState, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Worst,
     is_group, routing,
 };
 #[doc(hidden)]

@@ -62,6 +62,7 @@ impl Snapshot {
     pub fn holds(&self, now: DateTime<Utc>) -> Holds {
         let active = self.mutes.iter().filter(|mute| mute.is_active(now));
         let holds = Holds::new(active.cloned().collect(), self.inhibitions.clone()).with_issues(&self.issues);
+        let holds = holds.with_planned(self.planned_mutes(now).into_iter().filter(|mute| mute.start > now).collect());
         self.integrations
             .iter()
             .fold(holds, |holds, one| holds.with_escalations(one.name.clone(), one.escalations.clone()))

@@ -14,6 +14,8 @@ use crate::{Records, RouterError, Stage, Standing};
 
 /// The most episodes whose records are read one by one.
 const FEW: usize = 100;
+/// The rises of one episode that the timeline shows.
+const RISES: usize = 20;
 
 /// The worst state of an episode, its first acknowledgement, and its deliveries.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -23,12 +25,30 @@ pub struct Recap {
     /// `None` for an alert of another program: its severity never changes, and its last event has its texts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub worst: Option<Box<Worst>>,
+    /// The first event; `None` for an alert of another program, and for the episodes of earlier versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) opening: Option<Box<Moment>>,
+    /// The events with a higher severity than the one before.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) rises: Vec<Moment>,
+    /// The severity of the last event.
+    #[serde(skip)]
+    pub(crate) severity: Option<Severity>,
     /// The time of the first acknowledgement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acknowledged_at: Option<DateTime<Utc>>,
     /// Of a closed issue: each integration that selected it. Otherwise some of those that were notified.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<Standing>,
+}
+
+/// An event as the timeline shows it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Moment {
+    #[serde(with = "time")]
+    pub(crate) at: DateTime<Utc>,
+    pub(crate) severity: Severity,
+    pub(crate) summary: String,
 }
 
 /// The content of the worst event of an episode.
@@ -66,6 +86,13 @@ impl Recap {
         if let Some(given) = issue.acknowledgement() {
             self.acknowledged_at.get_or_insert(given.at);
         }
+        let moment = || Moment { at: issue.at, severity: issue.severity, summary: issue.summary.clone() };
+        match self.severity.replace(issue.severity) {
+            _ if issue.key.origin() != Origin::Own => {}
+            None if issue.sequence == 1 => self.opening = Some(Box::new(moment())),
+            Some(before) if before < issue.severity && self.rises.len() < RISES => self.rises.push(moment()),
+            _ => {}
+        }
         let is_worse = self.worst.as_ref().is_none_or(|worst| worst.is_exceeded_by(issue));
         if is_worse && issue.key.origin() != Origin::Alert {
             self.worst = Some(Box::new(Worst::of(issue)));
@@ -89,7 +116,8 @@ impl Recap {
     /// Returns whether it follows from the last event, and so needs no room in the record.
     pub(crate) fn follows_from(&self, issue: &IssueEvent) -> bool {
         let is_worst = self.worst.as_ref().is_none_or(|worst| **worst == Worst::of(issue));
-        !issue.is_closed() && is_worst && self.acknowledged_at.is_none() && self.deliveries.is_empty()
+        let is_opening = self.rises.is_empty() && (self.opening.is_none() || issue.sequence == 1);
+        !issue.is_closed() && is_worst && is_opening && self.acknowledged_at.is_none() && self.deliveries.is_empty()
     }
 
     /// Returns the last event with the severity, texts and readings of the worst one.

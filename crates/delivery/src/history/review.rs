@@ -44,12 +44,13 @@ impl Totals {
     fn of(closed: &IssueEvent, recap: &Recap) -> Self {
         let seconds_until =
             |at: DateTime<Utc>| u64::try_from((at - closed.opened_at).num_seconds()).unwrap_or_default();
+        let seconds = u64::try_from(closed.duration().num_seconds()).unwrap_or_default();
         Self {
             count: 1,
             notified: recap.notified().next().is_some().into(),
             acknowledged: recap.acknowledged_at.is_some().into(),
-            seconds: seconds_until(closed.at),
-            longest_seconds: seconds_until(closed.at),
+            seconds,
+            longest_seconds: seconds,
             seconds_to_acknowledge: recap.acknowledged_at.map_or(0, seconds_until),
         }
     }

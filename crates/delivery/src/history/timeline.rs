@@ -5,18 +5,20 @@ use std::collections::HashMap;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
+use tidegate_event::internal::is_own_or_raised;
 use tidegate_event::{EpisodeId, IssueEvent, Labels, Name, Notification, Origin, Resource, Severity, time};
 use tidegate_store::{Space, StateStore, StoreError};
 
 pub use self::changes::ClusterLog;
 pub use self::downtime::record_downtime;
 use crate::error::store_error;
+use crate::history::recap::Moment;
 use crate::history::story::log;
 use crate::lane::{ISSUES, NOTIFICATIONS};
 use crate::saved::events::read_at_worst;
 use crate::saved::notifications::NotificationRecord;
 use crate::saved::record::Record;
-use crate::{Mute, Records, RouterError, StoryEntry, StoryKind};
+use crate::{Mute, Recap, Records, RouterError, StoryEntry, StoryKind};
 
 mod changes;
 mod downtime;
@@ -36,7 +38,7 @@ pub struct TimelineEntry {
     pub details: Option<String>,
     /// The kind of the issue or notification.
     pub name: Option<Name>,
-    /// The last severity of the issue or notification; of a closed issue, the highest.
+    /// The severity at an opening or a rise; `None` if that was not saved. Otherwise the last one, or the highest of a closed issue.
     pub severity: Option<Severity>,
     /// The node, if it concerns only one.
     pub node: Option<Name>,
@@ -57,6 +59,8 @@ pub enum TimelineKind {
     Notification,
     /// An issue opened.
     Opened,
+    /// The severity of an issue rose.
+    SeverityRose,
     /// A mute began.
     Muted,
     /// Someone acknowledged an issue.
@@ -82,6 +86,7 @@ impl TimelineKind {
             Self::LeaderChanged => "New leader",
             Self::Notification => "Notification",
             Self::Opened => "Opened",
+            Self::SeverityRose => "Severity rose",
             Self::Muted => "Muted",
             Self::Acknowledged => "Acknowledged",
             Self::Unacknowledged => "Unacknowledged",
@@ -107,11 +112,25 @@ impl TimelineEntry {
         }
     }
 
-    /// Returns the start of an episode, of which only the last or the worst event is saved.
-    fn of_start(issue: &IssueEvent) -> Self {
+    /// Returns the opening of an episode and the rises of its severity.
+    fn of_course(issue: &IssueEvent, recap: Recap) -> impl Iterator<Item = Self> {
+        let entry = |kind, at, Moment { severity, summary, .. }| Self {
+            severity: Some(severity),
+            summary,
+            ..Self::of_issue(kind, at, issue)
+        };
         let was_updated = issue.sequence > 1 + u32::from(issue.is_closed());
-        let details = was_updated.then(|| "The severity and text may have differed at the start.".to_owned());
-        Self { details, ..Self::of_issue(TimelineKind::Opened, issue.opened_at, issue) }
+        let saved = Self::of_issue(TimelineKind::Opened, issue.opened_at, issue);
+        let opening = match recap.opening {
+            Some(opening) => entry(TimelineKind::Opened, issue.opened_at, *opening),
+            // Only its identity is certain. The severity of an alert is a part of that.
+            None if was_updated && is_own_or_raised(&issue.key) => {
+                Self { severity: None, summary: issue.key.to_string(), ..saved }
+            }
+            None => saved,
+        };
+        let rises = recap.rises.into_iter().map(move |rise| entry(TimelineKind::SeverityRose, rise.at, rise));
+        std::iter::once(opening).chain(rises)
     }
 
     fn of_response(response: &StoryEntry, issue: &IssueEvent) -> Self {
@@ -157,12 +176,12 @@ async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Res
     entries.extend(downtime::entries(state).await?);
 
     let records = candidates(state, ISSUES, cluster).await?;
-    let issues = records.iter().filter_map(|(key, value)| read_at_worst(key, value));
-    let issues: Vec<IssueEvent> =
-        issues.filter(|issue| is_of_cluster(issue.key.resource()) && issue.key.origin() != Origin::Group).collect();
+    let issues = records.iter().filter_map(|(key, value)| Some((read_at_worst(key, value)?, value)));
+    let issues = issues.filter(|(issue, _)| is_of_cluster(issue.key.resource()) && issue.key.origin() != Origin::Group);
+    let (issues, records): (Vec<IssueEvent>, Vec<&Bytes>) = issues.unzip();
     let responses: HashMap<String, Vec<StoryEntry>> = log::all_responses(state).await?;
-    for issue in &issues {
-        entries.push(TimelineEntry::of_start(issue));
+    for (issue, record) in issues.iter().zip(records) {
+        entries.extend(TimelineEntry::of_course(issue, Recap::read(record).unwrap_or_default()));
         let responses = responses.get(&issue.episode.to_string()).into_iter().flatten();
         entries.extend(responses.map(|response| TimelineEntry::of_response(response, issue)));
         entries.extend(issue.is_closed().then(|| TimelineEntry::of_issue(TimelineKind::Resolved, issue.at, issue)));

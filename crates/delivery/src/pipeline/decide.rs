@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{is_subsiding, steady_times};
+use tidegate_event::internal::{Circumstances, is_subsiding, steady_times};
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_sink::Keeps;
 
@@ -27,6 +27,7 @@ pub(super) enum Situation {
         acknowledgement: Option<Fingerprint>,
         /// Whether its message shows a recovery.
         is_recovered: bool,
+        circumstances: Circumstances,
         /// Whether a member is neither acknowledged nor recovered.
         needs_attention: bool,
     },
@@ -130,8 +131,12 @@ pub(super) fn decide(
         {
             due(Purpose::Remind, now)
         }
-        (Some(received), Situation::Open { news: None, has_changed, acknowledgement, is_recovered, .. }) => {
-            let interval = if is_recovered == received.is_recovered { limits.update_interval } else { Duration::ZERO };
+        (
+            Some(received),
+            Situation::Open { news: None, has_changed, acknowledgement, is_recovered, circumstances, .. },
+        ) => {
+            let is_true = is_recovered == received.is_recovered && circumstances == received.circumstances;
+            let interval = if is_true { limits.update_interval } else { Duration::ZERO };
             let edit = (has_changed && limits.can_edit).then(|| after(received.at, interval, now));
             let is_urgent = acknowledgement != received.acknowledgement || received.mute.is_some();
             let edit = if is_urgent && (limits.can_edit || acknowledgement.is_some()) { Some(now) } else { edit };

@@ -263,6 +263,7 @@ impl Group {
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovered: self.members.are_recovered(),
+            circumstances: self.members.circumstances(),
             needs_attention: self.members.need_attention(),
         }
     }
@@ -337,7 +338,7 @@ impl Group {
         let capacity = Capacity::new(self.is_whole);
         let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
-        let key = Addressee::attach(self.addressee.clone(), content.key);
+        let key = self.members.circumstances().apply(Addressee::attach(self.addressee.clone(), content.key));
         let event = IssueEvent::new(key, episode, content.severity, content.summary, now);
         let mut event = event.with_acknowledgement(self.members.acknowledgement().cloned());
         event.cause = content.cause;

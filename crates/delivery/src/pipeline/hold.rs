@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::is_subsiding;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Severity, figure};
 
 use super::incidents::Incidents;
-use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
+use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute, later};
 
 /// The reason why an integration does not receive an issue for now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +35,8 @@ pub enum Hold<'a> {
 #[doc(hidden)]
 pub struct Holds {
     pub(super) mutes: Vec<Mute>,
+    /// The mutes that begin later.
+    planned: Vec<Mute>,
     pub(super) inhibitions: Inhibitions,
     pub(super) incidents: Incidents,
     /// By integration. Empty in the pipeline, where each integration has its own.
@@ -53,6 +56,36 @@ impl Holds {
             self.incidents.update(issue);
         }
         self
+    }
+
+    /// Adds the mutes that begin later, so that a predicted escalation allows for them.
+    #[must_use]
+    pub fn with_planned(self, planned: Vec<Mute>) -> Self {
+        Self { planned, ..self }
+    }
+
+    /// Returns when an escalation that is due `at` takes place. A mute that begins before that restarts its `delay`.
+    pub(crate) fn postpone(
+        &self,
+        issue: &IssueEvent,
+        integration: &str,
+        at: DateTime<Utc>,
+        delay: Duration,
+    ) -> DateTime<Utc> {
+        let labels = issue.label_view();
+        let holds = |mute: &&Mute| mute.matcher.holds_episode(issue, &labels, Some(integration));
+        let mut mutes: Vec<&Mute> = self.planned.iter().filter(holds).collect();
+        mutes.sort_by_key(|mute| mute.start);
+        mutes.into_iter().fold(at, |at, mute| if mute.start <= at { at.max(later(mute.end, delay)) } else { at })
+    }
+
+    /// Returns an open issue about the same incident, among those for which `look_up` returns an episode and a severity.
+    pub(crate) fn cover(
+        &self,
+        issue: &IssueEvent,
+        look_up: impl Fn(&IssueKey) -> Option<(EpisodeId, Severity)>,
+    ) -> Option<&IssueKey> {
+        self.incidents.open.find_cover(issue, look_up)
     }
 
     /// Adds the episodes that the `escalate_after` of an integration holds, each with the time of its escalation.

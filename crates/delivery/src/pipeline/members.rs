@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
+use tidegate_event::internal::{Circumstances, saved};
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Labels, Name, Severity};
 
 use super::as_issue;
@@ -33,6 +34,8 @@ pub(super) struct Members {
     by_deadline: Timers<IssueKey>,
     /// The members that the integration no longer selects.
     deselected: BTreeSet<IssueKey>,
+    /// The circumstances of the firing members that have unusual ones.
+    circumstances: HashMap<IssueKey, Circumstances, FixedState>,
     addresses: HashMap<IssueKey, Address, FixedState>,
     labels: Counts,
     annotations: Counts,
@@ -54,6 +57,11 @@ impl Members {
     /// Returns whether members fire, and all of those only wait to close.
     pub(super) fn are_recovered(&self) -> bool {
         self.firing_count() > 0 && self.firing().all(IssueEvent::is_recovered)
+    }
+
+    /// Returns the circumstances that a message about the firing members describes.
+    pub(super) fn circumstances(&self) -> Circumstances {
+        self.circumstances.values().copied().fold(Circumstances::default(), Circumstances::or)
     }
 
     pub(super) fn need_attention(&self) -> bool {
@@ -91,6 +99,8 @@ impl Members {
         self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
         self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
         self.unattended += usize::from(needs_attention(issue) && !placement.is_deselected);
+        let circumstances = saved(&issue.key).circumstances;
+        self.circumstances.extend((!circumstances.is_usual()).then(|| (issue.key.clone(), circumstances)));
         self.labels.add(&issue.label_view());
         self.annotations.add(issue.key.annotations());
         if let Some(deadline) = placement.deadline {
@@ -104,6 +114,7 @@ impl Members {
         let (_, severity) = self.all.remove(key)?;
         let is_deselected = self.deselected.remove(key);
         self.addresses.remove(key);
+        self.circumstances.remove(key);
         self.responses.remove(key);
         self.unannounced.remove(key);
         self.forget_deadline(key);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::saved;
 use tidegate_event::{Event, IssueEvent};
 
 use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, needs_attention};
@@ -90,6 +91,7 @@ impl Thread for Single {
                     has_changed: progress.pending().is_some(),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
+                    circumstances: saved(&issue.key).circumstances,
                     needs_attention: needs_attention(issue) && !self.placement.is_deselected,
                 }
             }

@@ -9,7 +9,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::decide::{closed_at, returns_in_time};
 use super::duplicates::{Duplicate, open_alert};
-use super::incidents::find_cover;
+use super::incidents::Related;
 use super::services::{SharedIncident, shared_incident};
 use super::single::Single;
 use super::thread::{Placement, Thread as _};
@@ -25,6 +25,7 @@ pub struct Singles {
     all: HashMap<IssueKey, Single, FixedState>,
     /// The issues of each shared incident that are not held. The others are their duplicates.
     unheld: BTreeMap<SharedIncident, BTreeSet<IssueKey>>,
+    related: Related,
     pub(super) timers: Timers<IssueKey>,
 }
 
@@ -43,6 +44,7 @@ impl Singles {
         let Some(issue) = as_issue(event) else { return };
         outbox.set_mute(&issue.key, placement.mute.clone());
         self.set_unheld(&issue.key, false);
+        self.related.insert(&issue.key);
         let single = self.all.entry(issue.key.clone()).or_insert_with(|| Single::new(event, placement.timing));
         single.latest = Arc::clone(event);
         single.placement = placement;
@@ -58,6 +60,7 @@ impl Singles {
         let Some(issue) = as_issue(event) else { return };
         let single = || Single::new(event, subscription.timing(outbox.policy(), issue));
         self.all.entry(issue.key.clone()).or_insert_with(single);
+        self.related.insert(&issue.key);
         if shared_incident(&issue.key).is_some() && outbox.progress(issue).is_some_and(|it| it.unsent().is_none()) {
             self.set_unheld(&issue.key, true);
         }
@@ -210,8 +213,8 @@ impl Singles {
             let mut others = self.unheld.get(&shared_incident(&last.key)?)?.iter().filter(has_same_recipients);
             others.find(|other| alert(other).is_some_and(|(_, severity)| severity >= last.severity))
         };
-        find_cover(issue, |other| alert(other).or_else(|| alert(first_stream(other)?)))
-            .or_else(|| first_stream(&issue.key).cloned())
+        let cover = self.related.find_cover(issue, |other| alert(other).or_else(|| alert(first_stream(other)?)));
+        cover.or_else(|| first_stream(&issue.key)).cloned()
     }
 
     /// Drops the needless closes of an issue, plans its next delivery, and sets its timer.
@@ -224,6 +227,7 @@ impl Singles {
         let Some(progress) = current(issue, outbox) else {
             self.set_unheld(issue, false);
             self.all.remove(issue);
+            self.related.remove(issue);
             return;
         };
         if let Some(event) = progress.pending() {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use tidegate_event::figure;
 
-use super::{Reach, Stage, Standing, Verdict};
+use super::{Reach, ReachState, Stage, Standing};
 
 impl Reach {
     /// Returns the standings with a stage.
@@ -15,7 +15,7 @@ impl Reach {
     /// Returns the verdict for the status page, which calls only a mute `muted`.
     pub fn word(&self) -> &'static str {
         let has_mute = self.standings.iter().any(|standing| standing.mute.is_some());
-        if self.verdict == Verdict::Muted && !has_mute { "held" } else { self.verdict.label() }
+        if self.verdict == ReachState::Muted && !has_mute { "held" } else { self.verdict.label() }
     }
 
     /// Returns the stage of a standing in a few words.

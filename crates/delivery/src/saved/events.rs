@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::former_stability;
+use tidegate_event::internal::Reported;
 use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent, Origin, Stability};
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
@@ -28,13 +29,18 @@ struct IssueRecord<'a> {
     version: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     recap: Option<&'a Recap>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reported: Option<&'a Reported>,
     #[serde(flatten)]
     issue: &'a IssueEvent,
 }
 
+/// The fields of a record next to its event.
 #[derive(Deserialize)]
-struct IssueVersion {
+struct IssueExtras {
     version: Option<u64>,
+    #[serde(default)]
+    reported: Reported,
 }
 
 /// The records of [`Space::Snapshot`].
@@ -108,13 +114,14 @@ fn log_unreadable(error: &StoreError) {
 
 fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     let unreadable = |error| StoreError::new(StoreErrorKind::Damaged, format!("the issue `{key}`")).with_source(error);
-    let issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
+    let mut issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
     let former = former_stability(&issue);
     // Nearly all records mean the same in both versions, and are parsed only once.
-    if former == Stability::Steady {
+    if former == Stability::Steady && str::from_utf8(value).is_ok_and(|text| !text.contains(r#""reported":"#)) {
         return Ok(issue);
     }
-    let IssueVersion { version } = serde_json::from_slice(value).map_err(unreadable)?;
+    let IssueExtras { version, reported } = serde_json::from_slice(value).map_err(unreadable)?;
+    reported.attach(&mut issue);
     Ok(if version.is_none() { issue.with_stability(former) } else { issue })
 }
 
@@ -142,8 +149,9 @@ pub fn save_issue_with(issue: &IssueEvent, recap: Option<&Recap>) -> Change {
     let recap = recap.filter(|recap| !recap.follows_from(issue));
     // Most issues fit.
     let mut value = Vec::with_capacity(1024);
+    let reported = Reported::of(issue).filter(|_| !issue.is_closed());
     // Plain data with string keys cannot fail to serialise.
-    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, issue });
+    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, reported, issue });
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)
 }
 

@@ -46,8 +46,7 @@ impl Availability {
         if responses.all.is_empty() {
             return Self::Unknown(failed());
         }
-        let voters = state.size.reported.filter(|size| *size > 1).unwrap_or(state.size.voters);
-        let voters = voters.max(state.size.of_processes.unwrap_or_default());
+        let voters = state.size.for_election();
         let needed = voters / 2 + 1;
         let silent = responses.failed.iter().filter(|(_, error)| is_silent(error.kind)).count();
         let responding: Vec<&NodeState> = state.voters().filter(|node| node.presence == Presence::Up).collect();

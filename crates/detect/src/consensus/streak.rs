@@ -12,7 +12,7 @@ pub(super) struct Streak {
     good: Sequence,
     /// The fault in the last round.
     #[serde(skip)]
-    pub(super) summary: Option<String>,
+    pub(super) details: Option<Box<crate::IssueDetails>>,
     /// Whether that fault is too new to be more than an observation.
     #[serde(skip)]
     pub(super) is_brief: bool,
@@ -38,7 +38,7 @@ impl Streak {
 
     /// Adds a round without a fault. Returns whether there was none for `span`.
     pub(super) fn add_good(&mut self, at: i64, span: Span) -> bool {
-        self.summary = None;
+        self.details = None;
         self.good.extend(at, span)
     }
 

@@ -18,8 +18,7 @@ use super::scope::{Outage, SILENCE};
 use super::tracker::CoverageTracker;
 use crate::ClusterRound;
 use crate::kinds::metrics::{
-    METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VOLUME_NOT_RESPONDING,
-    VOLUME_READ_ONLY,
+    METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VolumeFault,
 };
 use crate::log::is_from_database;
 
@@ -175,13 +174,13 @@ impl CoverageTracker {
     }
 
     fn unusable_volume(&mut self, volume: &Resource, reason: &str) {
-        // The source still measures a read-only volume.
-        if reason.starts_with(VOLUME_READ_ONLY) {
-            return;
-        }
+        let fix = match VolumeFault::parse(reason) {
+            // The source still measures it.
+            VolumeFault::ReadOnly => return,
+            VolumeFault::NotResponding => "check the disk or the file server",
+            VolumeFault::NotMounted => "mount the volume",
+        };
         self.inputs.fail(Input::Samples, volume, reason);
-        let is_mounted = reason.starts_with(VOLUME_NOT_RESPONDING);
-        let fix = if is_mounted { "check the disk or the file server" } else { "mount the volume" };
         self.set(volume, VOLUMES, Shortage::Interrupted.because(reason, fix));
     }
 

@@ -54,7 +54,7 @@ pub(super) struct Estimate {
 
 /// The effect of a measurement.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Verdict {
+pub(super) enum ForecastChange {
     /// No change.
     Same,
     Met(Estimate),
@@ -100,31 +100,31 @@ impl State for Volume {
 impl Tracked<Volume> {
     /// Processes a measurement.
     #[inline]
-    pub(super) fn measure(&mut self, rules: &Rules, space: Quotient, at: i64) -> Verdict {
+    pub(super) fn measure(&mut self, rules: &Rules, space: Quotient, at: i64) -> ForecastChange {
         let was_unknown = self.clear_unknown();
         self.state.steps.add(at, space.numerator);
         let is_new_point = self.state.points.add(at, space.numerator, rules.each, rules.window);
-        let verdict = if is_new_point { self.evaluate(rules, space, at) } else { Verdict::Same };
-        if verdict != Verdict::Same || !was_unknown || !self.is_open() {
+        let verdict = if is_new_point { self.evaluate(rules, space, at) } else { ForecastChange::Same };
+        if verdict != ForecastChange::Same || !was_unknown || !self.is_open() {
             return verdict;
         }
         // A gap that ends before the next point leaves the line valid, but not the used space.
         match self.state.reported.as_deref() {
             Some(reported) => self.met(Estimate::new(rules, reported.line, space)),
-            None => Verdict::NoTrend,
+            None => ForecastChange::NoTrend,
         }
     }
 
     /// Evaluates a new point.
-    fn evaluate(&mut self, rules: &Rules, space: Quotient, at: i64) -> Verdict {
+    fn evaluate(&mut self, rules: &Rules, space: Quotient, at: i64) -> ForecastChange {
         let is_open = self.is_open();
         let state = &mut self.state;
         if !is_open && space.value <= rules.min_used {
-            return Verdict::Same;
+            return ForecastChange::Same;
         }
         let Some(recent) = state.points.recent(rules.min_data) else {
             state.reported = None;
-            return Verdict::Same;
+            return ForecastChange::Same;
         };
         // The line still rises for half an hour after the growth has ended.
         let rate = if state.steps.has_ended(at, rules.min_data / 3) { 0.0 } else { recent.rate };
@@ -137,7 +137,7 @@ impl Tracked<Volume> {
             };
             let trend = if recovering { None } else { trend() };
             let estimate = trend.map(|line| Estimate::new(rules, line, space)).filter(opens);
-            return estimate.map_or(Verdict::Same, |estimate| {
+            return estimate.map_or(ForecastChange::Same, |estimate| {
                 self.open(at);
                 self.met(estimate)
             });
@@ -147,7 +147,7 @@ impl Tracked<Volume> {
                 state.reset();
                 state.reported = None;
                 self.close();
-                return Verdict::Cleared(recent);
+                return ForecastChange::Cleared(recent);
             }
             return self.met(Estimate { recovering, ..recent });
         }
@@ -156,9 +156,9 @@ impl Tracked<Volume> {
         self.met(Estimate::new(rules, line, space))
     }
 
-    fn met(&mut self, estimate: Estimate) -> Verdict {
+    fn met(&mut self, estimate: Estimate) -> ForecastChange {
         self.state.reported = Some(Box::new(estimate));
-        Verdict::Met(estimate)
+        ForecastChange::Met(estimate)
     }
 
     #[cfg(test)]

@@ -68,3 +68,19 @@ pub const CONSUMER_LISTED: &str = "tidegate.consumer_listed";
 pub const CONSUMER_COUNT: &str = "tidegate.consumer_count";
 /// The sentences about why a subscription has parked messages, in the label `reason`.
 pub const PARKED_REASON: &str = "kurrentdb.persistent_sub_parked_reason";
+
+/// The fault of a configured volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum VolumeFault {
+    NotMounted,
+    ReadOnly,
+    NotResponding,
+}
+
+impl VolumeFault {
+    /// Parses the label `reason`. Node agents of all versions send it as text.
+    pub(crate) fn parse(reason: &str) -> Self {
+        let faults = [(VOLUME_READ_ONLY, Self::ReadOnly), (VOLUME_NOT_RESPONDING, Self::NotResponding)];
+        faults.into_iter().find(|(start, _)| reason.starts_with(start)).map_or(Self::NotMounted, |(_, fault)| fault)
+    }
+}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Kind, is_name_of, node_names, saved};
+use tidegate_event::internal::{Kind, saved, share_node};
 use tidegate_event::{IssueEvent, IssueKey, Resource, Sample};
 
 use super::metrics::MAINTENANCE;
@@ -46,7 +46,7 @@ impl Notes {
         let Some(kind) = Kind::of(issue) else { return String::new() };
         let mut notes = logged_reason(kind, issue, open).unwrap_or_default();
         if kind.mentions_maintenance {
-            let tasks = self.tasks.keys().filter(|(node, _)| concerns(issue, node));
+            let tasks = self.tasks.keys().filter(|(node, _)| share_node(issue, &IssueKey::new("", node.clone())));
             notes.extend(tasks.filter_map(|(on, task)| Some(format!(" {task} was running on {}.", on.node.as_ref()?))));
         }
         notes
@@ -59,17 +59,7 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
         return None;
     }
     let logged = open.filter(|other| kind.explained_by.contains(&&**other.key.kind()));
-    let is_of_node = |other: &&IssueEvent| {
-        node_names(&other.key).any(|node| concerns(issue, &other.key.resource().clone().with_node(node.clone())))
-    };
-    let latest = logged.filter(is_of_node).max_by_key(|other| other.at)?;
+    let latest = logged.filter(|other| share_node(issue, &other.key)).max_by_key(|other| other.at)?;
     let reason = saved(&latest.key).reason.as_deref().unwrap_or(&latest.cause);
     Some(format!(" {}: {}.", latest.summary, reason.trim_end_matches('.')))
-}
-
-/// Returns whether an issue concerns a node. Either can have the name from a log.
-fn concerns(issue: &IssueKey, other: &Resource) -> bool {
-    let Some(other_node) = other.node.as_deref() else { return false };
-    let is_same = |node: &str| is_name_of(other_node, node) || is_name_of(node, other_node);
-    issue.resource().cluster == other.cluster && node_names(issue).any(|node| is_same(node))
 }

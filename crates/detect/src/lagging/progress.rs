@@ -52,7 +52,7 @@ impl Problem {
 
 /// The conclusion from a reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum ConsumerHealth {
     Healthy,
     /// The lag is below the threshold, but not for long enough.
     Settling,
@@ -126,7 +126,7 @@ impl Progress {
         }
     }
 
-    pub(super) fn assess(&mut self, reading: &LagReading, at: i64) -> Verdict {
+    pub(super) fn assess(&mut self, reading: &LagReading, at: i64) -> ConsumerHealth {
         let own = self.assess_lag(reading, at);
         if reading.lag.age().is_none() {
             return own;
@@ -149,14 +149,16 @@ impl Progress {
             && self.timers.rebuild.fell_at.is_some_and(|fell_at| at - fell_at < max_lag);
         match (own, self.unlinked_since) {
             (_, Some(since)) => verdict(Problem::Unlinked, at - since, max_lag),
-            (Verdict::Confirmed(Problem::Stopped), _) => Verdict::Confirmed(stop),
-            (Verdict::Pending(Problem::Stopped), _) => Verdict::Pending(stop),
-            (Verdict::Confirmed(_) | Verdict::Pending(_), _) if is_looping && !is_unreadable => {
-                Verdict::Confirmed(Problem::Repeating)
+            (ConsumerHealth::Confirmed(Problem::Stopped), _) => ConsumerHealth::Confirmed(stop),
+            (ConsumerHealth::Pending(Problem::Stopped), _) => ConsumerHealth::Pending(stop),
+            (ConsumerHealth::Confirmed(_) | ConsumerHealth::Pending(_), _) if is_looping && !is_unreadable => {
+                ConsumerHealth::Confirmed(Problem::Repeating)
             }
             // A recovery needs a current checkpoint.
-            (Verdict::Healthy | Verdict::Settling, _) if matches!(stop, Problem::Unreadable | Problem::Paused) => {
-                Verdict::Undecided
+            (ConsumerHealth::Healthy | ConsumerHealth::Settling, _)
+                if matches!(stop, Problem::Unreadable | Problem::Paused) =>
+            {
+                ConsumerHealth::Undecided
             }
             _ => own,
         }
@@ -193,12 +195,12 @@ impl Progress {
         }
     }
 
-    fn assess_lag(&mut self, reading: &LagReading, at: i64) -> Verdict {
+    fn assess_lag(&mut self, reading: &LagReading, at: i64) -> ConsumerHealth {
         let max_lag = to_ms(reading.max_lag);
         match reading.lag {
             Lag::None => {
                 self.timers = Timers { idle_at: Some(at), ..Timers::default() };
-                Verdict::Healthy
+                ConsumerHealth::Healthy
             }
             Lag::Behind { checkpoint, age, done_in, .. } => {
                 let gains = done_in.is_some() || reading.note == Some(LagNote::CatchingUp);
@@ -214,15 +216,15 @@ impl Progress {
                 let Timers { checkpoint, rebuild, .. } = self.timers;
                 self.timers = Timers { checkpoint, rebuild, waiting_since, ..Timers::default() };
                 self.pending = None;
-                Verdict::Undecided
+                ConsumerHealth::Undecided
             }
-            Lag::Scanning { .. } | Lag::Unreadable => Verdict::Undecided,
+            Lag::Scanning { .. } | Lag::Unreadable => ConsumerHealth::Undecided,
         }
     }
 }
 
 impl Timers {
-    fn behind(&mut self, checkpoint: Option<u64>, age: i64, gains: bool, max_lag: i64, at: i64) -> Verdict {
+    fn behind(&mut self, checkpoint: Option<u64>, age: i64, gains: bool, max_lag: i64, at: i64) -> ConsumerHealth {
         let is_first = self.waiting_since.is_none();
         // An event that is older than the last reading is due to a fall of the checkpoint.
         let idle_at = self.idle_at.take();
@@ -239,25 +241,25 @@ impl Timers {
             self.losing_since = None;
             let is_settled = age <= max_lag / 2 || at - *self.within_since.get_or_insert(at) >= max_lag.min(CONFIRM);
             if !is_settled {
-                return Verdict::Settling;
+                return ConsumerHealth::Settling;
             }
             self.rebuild = Rebuild::default();
-            return Verdict::Healthy;
+            return ConsumerHealth::Healthy;
         }
         self.within_since = None;
         let waited = at - self.waiting_since.unwrap_or(at);
         if is_first {
-            Verdict::Pending(Problem::Stopped)
+            ConsumerHealth::Pending(Problem::Stopped)
         } else if !self.has_moved || (!moves && waited + JITTER >= max_lag) {
             self.losing_since = self.losing_since.filter(|_| waited + JITTER < max_lag);
             verdict(Problem::Stopped, waited, max_lag)
         } else if gains {
             self.losing_since = None;
-            Verdict::Confirmed(Problem::CatchingUp)
+            ConsumerHealth::Confirmed(Problem::CatchingUp)
         } else if moves {
             verdict(Problem::FallingBehind, at - *self.losing_since.get_or_insert(at), max_lag.min(CONFIRM))
         } else {
-            Verdict::Pending(Problem::FallingBehind)
+            ConsumerHealth::Pending(Problem::FallingBehind)
         }
     }
 }
@@ -278,8 +280,12 @@ impl Rebuild {
     }
 }
 
-fn verdict(problem: Problem, lasted: i64, required: i64) -> Verdict {
-    if lasted > 0 && lasted + JITTER >= required { Verdict::Confirmed(problem) } else { Verdict::Pending(problem) }
+fn verdict(problem: Problem, lasted: i64, required: i64) -> ConsumerHealth {
+    if lasted > 0 && lasted + JITTER >= required {
+        ConsumerHealth::Confirmed(problem)
+    } else {
+        ConsumerHealth::Pending(problem)
+    }
 }
 
 impl State for Progress {

@@ -65,7 +65,7 @@ pub(super) struct Leak {
 
 /// The effect of a measurement on an issue.
 #[derive(Debug, PartialEq)]
-pub(super) enum Verdict {
+pub(super) enum LeakChange {
     Met(Leak),
     Fallen,
     /// With the time of the last growth.
@@ -150,7 +150,7 @@ impl State for Clients {
 
 impl Tracked<Clients> {
     /// Processes a value of a metric, by its index in [`METRICS`].
-    pub(super) fn measure(&mut self, metric: usize, value: f64, at: i64, open_after: i64) -> Option<Verdict> {
+    pub(super) fn measure(&mut self, metric: usize, value: f64, at: i64, open_after: i64) -> Option<LeakChange> {
         let growth = &mut self.state.growths[metric];
         let work = self.state.work.into_iter().flatten().reduce(|one, other| one + other);
         let period = (open_after / PERIODS).max(1);
@@ -170,11 +170,11 @@ impl Tracked<Clients> {
             leak.grew_at = Some(at);
         }
         let verdict = if value <= leak.start.midpoint(leak.highest) {
-            Verdict::Fallen
+            LeakChange::Fallen
         } else if leak.grew_at.is_some_and(|grew_at| at - grew_at >= open_after) {
-            Verdict::Steady(leak.grew_at)
+            LeakChange::Steady(leak.grew_at)
         } else {
-            return Some(Verdict::Met(*leak));
+            return Some(LeakChange::Met(*leak));
         };
         self.state = Clients::default();
         self.close();

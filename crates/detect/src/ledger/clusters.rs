@@ -1,18 +1,13 @@
 //! Completes findings with the last state of their cluster.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chrono::{DateTime, Utc};
-use tidegate_event::internal::{saved, with_node_address};
-use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Origin, Resource};
+use tidegate_event::internal::{is_name_of, saved, with_node_address};
+use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
 
 use super::Ledger;
-use super::content::Content;
 use crate::log::LINES;
-use crate::{ClusterRound, IssueDetails, safeguard};
-
-pub(super) type Clusters = BTreeMap<Option<Name>, Arc<ClusterState>>;
+use crate::{ClusterRound, IssueDetails, PendingIssue, safeguard};
 
 impl Ledger {
     /// Records a gossip round. It includes [`observe_gossip`](Self::observe_gossip).
@@ -22,50 +17,35 @@ impl Ledger {
     pub fn observe_round(&mut self, round: &ClusterRound<'_>) -> Vec<IssueEvent> {
         self.observe_gossip(round.views);
         let cluster = &round.views.resource;
-        let before = self.clusters.insert(cluster.cluster.clone(), Arc::clone(&round.state)).unwrap_or_default();
-        if !safeguard::has_changed(&before, &round.state) {
+        let before = self.composer.clusters.insert(cluster.cluster.clone(), Arc::clone(&round.state));
+        if before.is_some_and(|before| !safeguard::has_changed(&before, &round.state)) {
             return Vec::new();
         }
-        let keys: Vec<IssueKey> =
-            self.open().map(|issue| &issue.key).filter(|key| cluster.covers(key.resource())).cloned().collect();
-        keys.iter().filter_map(|key| self.update_remedy(key, round.views.at)).collect()
+        let keys = self.open().map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
+        let keys: Vec<IssueKey> = keys.filter(|key| cluster.covers(key.resource())).cloned().collect();
+        keys.iter().filter_map(|key| self.update(key, false, round.views.at)).collect()
+    }
+
+    /// Completes the remedy of a pending issue of this kind, as for an open one.
+    #[doc(hidden)]
+    pub fn complete_pending(&self, kind: &Name, pending: &mut PendingIssue) {
+        let key = IssueKey::new(kind.clone(), pending.resource.clone());
+        pending.remedy = self.composer.pending_remedy(&key, pending.remedy.take());
     }
 
     /// Removes the last state of a cluster. Has no effect for a node or a part.
     #[doc(hidden)]
     pub fn forget_cluster(&mut self, resource: &Resource) {
         if resource.node.is_none() && resource.part.is_none() {
-            self.clusters.remove(&resource.cluster);
+            self.composer.clusters.remove(&resource.cluster);
         }
-    }
-
-    fn update_remedy(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let content = Content::latest(self.open.get(key)?);
-        let own = self.replaced_remedies.get(key).unwrap_or(&content.remedy).clone();
-        let remedy = Some(self.remedy(key, own)).filter(|remedy| *remedy != content.remedy)?;
-        // The usual remedy can wait: its issue may be about to close.
-        let is_urgent = self.replaced_remedies.contains_key(key);
-        self.update(key, Content { remedy, ..content }, is_urgent, at)
-    }
-
-    /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
-    pub(super) fn remedy(&mut self, key: &IssueKey, own: Name) -> Name {
-        let state = self.clusters.get(&key.resource().cluster);
-        let remedy = if let Some(advice) = state.and_then(|state| safeguard::for_issue(state, key, &own)) {
-            self.replaced_remedies.insert(key.clone(), own);
-            advice.into()
-        } else {
-            self.replaced_remedies.remove(key);
-            own
-        };
-        self.platforms.adapt(key, &remedy).unwrap_or(remedy)
     }
 
     /// Returns the polled node that a log names in another way.
     #[doc(hidden)]
     pub fn polled_node(&self, log: &Resource) -> Option<&Name> {
         let name = log.node.as_ref()?;
-        Some(&self.clusters.get(&log.cluster)?.resolve(name)?.name).filter(|polled| *polled != name)
+        Some(&self.composer.clusters.get(&log.cluster)?.resolve(name)?.name).filter(|polled| *polled != name)
     }
 
     /// Adds the polled node to an issue from a log, so that the node's mutes cover it.
@@ -74,7 +54,14 @@ impl Ledger {
             return key;
         }
         let earlier = || saved(&self.find(&key)?.key).node_address.as_ref();
-        let address = self.polled_node(key.resource()).or_else(earlier).cloned();
+        let address = self.polled_node(key.resource()).or_else(earlier).or_else(|| self.shared_host(&key)).cloned();
         with_node_address(key, address)
+    }
+
+    /// Returns the name of a log if several nodes run on that host. It then stands for none of them.
+    fn shared_host<'a>(&self, log: &'a IssueKey) -> Option<&'a Name> {
+        let (name, state) = log.resource().node.as_ref().zip(self.composer.cluster(log))?;
+        let fits = |node: &NodeState| node.names().any(|address| is_name_of(name, address));
+        (state.resolve(name).is_none() && state.nodes.iter().any(fits)).then_some(name)
     }
 }

@@ -1,10 +1,11 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{ProblemTimes, has_same_counts, has_same_wording, is_permanent, map_times, saved};
-use tidegate_event::{IssueEvent, IssueState, Origin, Severity, Stability, time};
+use tidegate_event::internal::{ProblemTimes, has_same_counts, has_same_wording, map_times, saved};
+use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
+use crate::compose::{Phase, Report};
 use crate::consensus::SetupWarning;
 use crate::kinds::title;
-use crate::ledger::content::{self, Content};
+use crate::ledger::content::Content;
 use crate::{Condition, Finding};
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
@@ -20,6 +21,10 @@ pub(super) struct Entry {
     pub(super) last: IssueEvent,
     /// When `last` was emitted. `last.at` may be in the future if the clock was set back.
     pub(super) emitted_at: DateTime<Utc>,
+    /// The key of the last finding that has shown the problem. It names the nodes that the texts are about.
+    pub(super) subject: IssueKey,
+    /// The source of `pending`, or else of `last`. Its severity is the one that the issue shows.
+    pub(super) report: Report,
     pub(super) pending: Option<Content>,
     /// The severity of the findings and since when it is lower than that of the issue.
     pub(super) lower: Option<(Severity, DateTime<Utc>)>,
@@ -40,10 +45,12 @@ pub(super) struct Entry {
 impl Entry {
     pub(super) fn new(last: IssueEvent, emitted_at: DateTime<Utc>) -> Self {
         let is_unstable = last.stability() != Stability::Steady;
-        let gone =
-            (last.stability() == Stability::Recovering).then(|| (last.at, content::without_notes(&last).to_owned()));
+        let report = Report::of(&last);
+        let gone = if let Phase::Gone(cause) = &report.phase { Some((last.at, cause.clone())) } else { None };
         Self {
+            subject: last.key.clone(),
             last,
+            report,
             emitted_at,
             pending: None,
             lower: None,
@@ -64,6 +71,7 @@ impl Entry {
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
         self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
         map_times(&mut self.last.key, |at| at + own_step);
+        self.report.saved.times = self.report.saved.times.map(|at| at + own_step);
         if let Some(pending) = &mut self.pending {
             pending.saved.times = pending.saved.times.map(|at| at + own_step);
         }
@@ -75,7 +83,7 @@ impl Entry {
 
     /// Returns the times of the problem after a finding. The start never changes, and the first sign of an end counts.
     pub(super) fn times_after(&self, finding: &Finding) -> ProblemTimes {
-        let known = self.pending.as_ref().map_or(saved(&self.last.key), |pending| &pending.saved).times;
+        let known = self.report.saved.times;
         let at = time::truncate(finding.at);
         let stated = saved(&finding.key).times.last_seen_at.map(|seen_at| seen_at.min(at));
         let last_seen_at = match finding.condition {
@@ -111,21 +119,20 @@ impl Entry {
             || has_returned
             || new.catching_up != last.catching_up
             || has_other_labels
-            || (content.remedy != self.last.remedy && is_permanent(&self.last.key))
+            || new.circumstances != last.circumstances
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }
 
-    /// Keeps the severity of the issue until that of the findings has been lower for some time.
-    pub(super) fn with_steady_severity(&mut self, content: Content, at: DateTime<Utc>) -> Content {
+    /// Returns the severity to show for that of a finding. A lower one must last for some time.
+    pub(super) fn steady_severity(&mut self, found: Severity, at: DateTime<Utc>) -> Severity {
         // A detector can need several measurements to arrive at the severity of its new settings.
-        let is_falling = content.severity < self.last.severity;
+        let is_falling = found < self.last.severity;
         if self.reconfigured_at.take_if(|_| is_falling).is_some_and(|since| at - since < LOWER_AFTER) {
-            return content;
+            return found;
         }
         let since = self.lower.map_or(at, |(_, since)| since);
-        self.lower = is_falling.then_some((content.severity, since));
-        let is_kept = self.lower.is_some() && !self.is_lower(at);
-        Content { severity: if is_kept { self.last.severity } else { content.severity }, ..content }
+        self.lower = is_falling.then_some((found, since));
+        if is_falling && !self.is_lower(at) { self.last.severity } else { found }
     }
 
     /// Returns whether an update, the close or the end of the acknowledgement is due later.
@@ -168,15 +175,5 @@ impl Entry {
         let has_other_edit = pending.remedy != self.last.remedy
             && SetupWarning::is_issue(self.last.key.kind(), self.last.key.resource());
         !has_same_wording(&self.last.summary, &pending.summary) || has_other_edit
-    }
-
-    pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {
-        let mut latest = Content::latest(self).with_cause(cause, "");
-        latest.saved.stability = Stability::Steady;
-        latest.saved.reason = None;
-        (latest.saved.within_limit, latest.saved.catching_up) = (false, false);
-        let summary = title::of(&self.last.key).unwrap_or(latest.summary);
-        let content = Content { summary, stale: false, ..latest };
-        IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }
     }
 }

@@ -412,13 +412,13 @@ fn retired_resource_replaces_its_retired_parts() {
 #[test]
 fn retiring_a_cluster_removes_its_state() {
     let mut ledger = ledger();
-    ledger.clusters.entry(cluster().cluster).or_default();
+    ledger.composer.clusters.entry(cluster().cluster).or_default();
     for other in [node("a"), cluster().with_part("/data"), Resource::new().with_cluster("billing")] {
         ledger.retire(&other, "Removed.", at(0));
     }
-    assert_eq!(ledger.clusters.len(), 1);
+    assert_eq!(ledger.composer.clusters.len(), 1);
     ledger.retire(&cluster(), "Removed.", at(0));
-    assert!(ledger.clusters.is_empty());
+    assert!(ledger.composer.clusters.is_empty());
 }
 
 #[test]

@@ -64,7 +64,7 @@ impl Nodes<'_> {
     }
 }
 
-pub(super) fn summary(resource: &Resource, settings: &ReplicationLagBuilder, lag: Lag) -> String {
+fn summary(resource: &Resource, settings: &ReplicationLagBuilder, lag: Lag) -> String {
     let node = capitalized(&resource.to_string());
     if lag.leads {
         return format!("{node} has no replication lag: it is now the leader");
@@ -109,4 +109,12 @@ fn evidence(lag: Lag, limit: f64) -> Vec<Reading> {
         Reading::new("tidegate.replication_lag.leader_written", lag.leader_written as f64, "By"),
         Reading::new("tidegate.replication_lag.written", lag.written as f64, "By"),
     ]
+}
+
+/// Returns the texts for a lag that has not lasted long enough to open an issue.
+pub(super) fn pending(resource: &Resource, settings: &ReplicationLagBuilder, lag: Lag) -> IssueDetails {
+    let [behind, limit] = [distinct_bytes(lag.bytes(), &limits(settings)), bytes(settings.open().limit())];
+    IssueDetails::new(settings.common.severity, summary(resource, settings, lag))
+        .with_cause(format!("The node is {behind} behind the leader (limit {limit})."))
+        .with_remedy(settings.common.remedy.text_for(resource))
 }

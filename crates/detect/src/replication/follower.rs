@@ -54,7 +54,7 @@ pub(super) struct Behind {
 
 /// The effect of a round.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Verdict {
+pub(super) enum LagChange {
     /// No change.
     Same,
     /// The issue is open; `None` if the lag is below the limit but not for long enough yet.
@@ -109,7 +109,7 @@ impl State for Follower {
 
 impl Tracked<Follower> {
     /// Processes a round.
-    pub(super) fn round(&mut self, rules: &Rules, lag: Lag, at: i64) -> Verdict {
+    pub(super) fn round(&mut self, rules: &Rules, lag: Lag, at: i64) -> LagChange {
         let was_unknown = self.clear_unknown();
         let bytes = lag.bytes();
         let state = &mut self.state;
@@ -123,7 +123,7 @@ impl Tracked<Follower> {
         if !self.is_open() {
             if !self.state.over.is_some_and(|over| over.is_met(at, &rules.open)) {
                 self.state.reported = Some(lag);
-                return Verdict::Same;
+                return LagChange::Same;
             }
             self.open(self.state.over.map_or(at, |over| over.since));
             return self.met(lag, at);
@@ -134,13 +134,13 @@ impl Tracked<Follower> {
             self.state.reset();
             self.state.reported = None;
             self.close();
-            return Verdict::Cleared;
+            return LagChange::Cleared;
         }
-        if self.state.reported == Some(lag) && !was_unknown { Verdict::Same } else { self.met(lag, at) }
+        if self.state.reported == Some(lag) && !was_unknown { LagChange::Same } else { self.met(lag, at) }
     }
 
-    fn met(&mut self, lag: Lag, at: i64) -> Verdict {
+    fn met(&mut self, lag: Lag, at: i64) -> LagChange {
         self.state.reported = Some(lag);
-        Verdict::Met(self.state.over.map(|over| Behind { held: at - over.since, then: over.then }))
+        LagChange::Met(self.state.over.map(|over| Behind { held: at - over.since, then: over.then }))
     }
 }

@@ -44,7 +44,7 @@ pub(super) enum Kind {
 
 /// The effect of a round.
 #[derive(Debug)]
-pub(super) enum Verdict {
+pub(super) enum StallChange {
     /// No change.
     Same,
     /// The issue is open.
@@ -122,16 +122,16 @@ impl Consumer {
 impl Tracked<Consumer> {
     /// Judges the last round and begins the one at `next`. A round is complete when the next one begins, because its
     /// metrics arrive in any order.
-    pub(super) fn finish_round(&mut self, kind: Kind, open_after: i64, next: i64) -> Verdict {
+    pub(super) fn finish_round(&mut self, kind: Kind, open_after: i64, next: i64) -> StallChange {
         let was_unknown = self.clear_unknown();
         self.state.must_report |= was_unknown;
-        let verdict = if self.state.has_round { self.judge(kind, open_after) } else { Verdict::Same };
+        let verdict = if self.state.has_round { self.judge(kind, open_after) } else { StallChange::Same };
         self.state.has_round = true;
         self.state.round.advance(next);
         verdict
     }
 
-    fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
+    fn judge(&mut self, kind: Kind, open_after: i64) -> StallChange {
         let began_at = self.began_at();
         let Consumer { round, must_report, projection, subscription, pending, has_stopped, .. } = &mut self.state;
         let mut is_new = std::mem::take(must_report) || round.has_changed();
@@ -153,11 +153,11 @@ impl Tracked<Consumer> {
             }
         };
         match &verdict {
-            Verdict::Met(stall) if began_at.is_none() => self.open(stall.since),
-            Verdict::Met(_) if !is_new => return Verdict::Same,
-            Verdict::Settling(_) => self.state.must_report = true,
-            Verdict::Recovered(_) => self.close(),
-            Verdict::Met(_) | Verdict::Same => {}
+            StallChange::Met(stall) if began_at.is_none() => self.open(stall.since),
+            StallChange::Met(_) if !is_new => return StallChange::Same,
+            StallChange::Settling(_) => self.state.must_report = true,
+            StallChange::Recovered(_) => self.close(),
+            StallChange::Met(_) | StallChange::Same => {}
         }
         verdict
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::figure::number;
 use tidegate_event::{Name, Reading, Severity};
 
-use super::consumer::{PENDING_AFTER, Stall, Verdict, time};
+use super::consumer::{PENDING_AFTER, Stall, StallChange, time};
 use super::round::ProjectionRound;
 use crate::figure::distinct_percent;
 use crate::kinds::charts::STALL_BACKLOG;
@@ -53,7 +53,7 @@ impl Projection {
     }
 
     /// `began_at`: the start of the open issue, if there is one.
-    pub(super) fn judge(&mut self, round: &ProjectionRound, began_at: Option<i64>, open_after: i64) -> Verdict {
+    pub(super) fn judge(&mut self, round: &ProjectionRound, began_at: Option<i64>, open_after: i64) -> StallChange {
         let is_open = began_at.is_some();
         self.add(round, is_open, open_after);
         // An open issue does not close when the writes pause.
@@ -65,18 +65,18 @@ impl Projection {
         self.recovery.end();
         if !is_open && !may_be_behind && !self.has_work(round) {
             self.since = self.since.filter(|_| lacks_statistics(round));
-            return Verdict::Same;
+            return StallChange::Same;
         }
         let since = *self.since.get_or_insert(round.at);
         let is_behind = self.is_behind();
         let opens = round.at - since >= open_after && (is_behind || self.has_work(round));
         if !is_open && !opens {
-            return Verdict::Same;
+            return StallChange::Same;
         }
         if is_behind {
             self.hung_at = self.hung_at.or(round.latest.position);
         }
-        Verdict::Met(self.stall(round, began_at.unwrap_or(since)))
+        StallChange::Met(self.stall(round, began_at.unwrap_or(since)))
     }
 
     /// Returns the problem that opens an issue if it lasts.
@@ -116,17 +116,17 @@ impl Projection {
         }
     }
 
-    fn recover(&mut self, cause: &'static str, at: i64, is_open: bool, open_after: i64) -> Verdict {
+    fn recover(&mut self, cause: &'static str, at: i64, is_open: bool, open_after: i64) -> StallChange {
         let milliseconds = if self.was_restarted { SETTLE.min(open_after) } else { 0 };
         if !is_open {
             self.since = None;
         } else if self.recovery.extend(at, Span { count: 1, milliseconds }) {
             *self = Self::default();
-            return Verdict::Recovered(cause);
+            return StallChange::Recovered(cause);
         } else {
-            return Verdict::Settling(cause);
+            return StallChange::Settling(cause);
         }
-        Verdict::Same
+        StallChange::Same
     }
 
     fn has_work(&self, round: &ProjectionRound) -> bool {

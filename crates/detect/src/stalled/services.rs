@@ -69,8 +69,13 @@ impl Services {
     }
 
     pub(super) fn resume(&mut self, issue: &IssueEvent) {
-        let open =
-            |incident| Member::Open(OpenIssue { incident, severity: issue.severity, remedy: issue.remedy.clone() });
+        let open = |incident| {
+            Member::Open(OpenIssue {
+                incident,
+                severity: issue.severity,
+                remedy: crate::compose::reported(issue).remedy,
+            })
+        };
         self.members
             .insert(issue.key.resource().clone(), saved(&issue.key).incident.clone().map_or(Member::Alone, open));
     }

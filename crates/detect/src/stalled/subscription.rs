@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::Reading;
 
 use super::backlog::{Backlog, Growth, Measurement};
-use super::consumer::{PENDING_AFTER, Verdict};
+use super::consumer::{PENDING_AFTER, StallChange};
 use super::problem::{BACKLOG, Problem, UNLINKED};
 use super::progress::{Progress, Step};
 use super::round::SubscriptionRound;
@@ -54,7 +54,7 @@ impl Subscription {
     }
 
     /// `began_at`: the start of the open issue, if there is one.
-    pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> Verdict {
+    pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> StallChange {
         let step = self.progress.add(round);
         self.add(round);
         let growth = self.measure_backlog(round, step, open_after).map(|growth| (Problem::FallsBehind, growth.since));
@@ -65,11 +65,11 @@ impl Subscription {
                 .filter(|(former, _)| former.headline() == problem.headline() && problem != Problem::Faulted);
             self.problem = Some((problem, same.map_or(Some(since), |(_, since)| since)));
         } else if began_at.is_none() {
-            return Verdict::Same;
+            return StallChange::Same;
         } else if let Some(cause) = self.recovery(round, step) {
             self.backlog = Backlog::default();
             self.problem = None;
-            return Verdict::Recovered(cause);
+            return StallChange::Recovered(cause);
         }
         let current = unreadable(round).unwrap_or_else(|| self.why_waiting(round, open_after));
         let (problem, since) = self.problem.get_or_insert((current, None));
@@ -80,7 +80,7 @@ impl Subscription {
         let mut stall = problem.describe(round, since, self.progress.unfinished());
         // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other groups.
         stall.incident.take_if(|_| began_at.is_some_and(|began_at| began_at != since));
-        Verdict::Met(stall)
+        StallChange::Met(stall)
     }
 
     /// Returns the problem that opens an issue if it lasts.

@@ -6,7 +6,7 @@ use tidegate_event::Severity;
 
 use super::{Standard, Unit, clause};
 use crate::figure::capitalized;
-use crate::kinds::metrics::{VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY};
+use crate::kinds::metrics::{VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY, VolumeFault};
 use crate::remedy::Target;
 use crate::threshold::Refinements;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
@@ -71,10 +71,10 @@ struct Missing;
 
 impl Wording for Missing {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        let state = match figures.reason {
-            Some(reason) if reason.starts_with(VOLUME_READ_ONLY) => "has turned read-only",
-            Some(reason) if reason.starts_with(VOLUME_NOT_RESPONDING) => "is not responding",
-            _ => "is not mounted",
+        let state = match VolumeFault::parse(figures.reason.unwrap_or_default()) {
+            VolumeFault::ReadOnly => "has turned read-only",
+            VolumeFault::NotResponding => "is not responding",
+            VolumeFault::NotMounted => "is not mounted",
         };
         format!("Volume {} {state}", figures.resource)
     }

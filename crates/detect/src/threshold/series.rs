@@ -103,7 +103,7 @@ impl Series {
 
 /// The effect of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum Crossing {
     /// No change.
     Same,
     /// The issue is open, with a new value.
@@ -141,7 +141,7 @@ impl State for Series {
 impl Tracked<Series> {
     /// Processes a value that was measured at `at`. The value itself may show that the problem `began_at` an earlier time.
     #[inline]
-    pub(super) fn measure(&mut self, rules: &Rules, quotient: Quotient, at: i64, began_at: i64) -> Verdict {
+    pub(super) fn measure(&mut self, rules: &Rules, quotient: Quotient, at: i64, began_at: i64) -> Crossing {
         let was_unknown = self.clear_unknown();
         if self.is_open() {
             return self.measure_while_open(rules, quotient, at, was_unknown);
@@ -149,31 +149,31 @@ impl Tracked<Series> {
         if quotient.value <= rules.open.limit || self.state.is_exempt(at) {
             self.state.sequence.end();
             self.state.explain(None);
-            return Verdict::Same;
+            return Crossing::Same;
         }
         self.state.details_mut().reported = Some(quotient);
         if !self.state.sequence.extend(at, rules.open.span) {
-            return Verdict::Same;
+            return Crossing::Same;
         }
         self.open(self.state.sequence.began_at().unwrap_or(at).min(began_at));
         self.state.sequence.end();
         self.state.details_mut().former_limit = None;
-        Verdict::Met
+        Crossing::Met
     }
 
-    fn measure_while_open(&mut self, rules: &Rules, quotient: Quotient, at: i64, was_unknown: bool) -> Verdict {
+    fn measure_while_open(&mut self, rules: &Rules, quotient: Quotient, at: i64, was_unknown: bool) -> Crossing {
         let is_below = rules.closes(quotient.value);
         if !is_below && !self.state.is_exempt(at) {
             self.state.sequence.end();
         } else if is_below && self.state.sequence.extend(at, rules.close.span) {
             self.state.sequence.end();
             self.close();
-            return Verdict::Cleared;
+            return Crossing::Cleared;
         }
         if self.state.details().reported == Some(quotient) && !was_unknown {
-            return Verdict::Same;
+            return Crossing::Same;
         }
         self.state.details_mut().reported = Some(quotient);
-        Verdict::Met
+        Crossing::Met
     }
 }

@@ -3,6 +3,17 @@ use serde::Serialize;
 use crate::Name;
 
 /// The number of voting nodes that a cluster should have.
+///
+/// The configuration, the servers and the gossip can each suggest another number. The question selects the right one:
+///
+/// | Question | Answer | From |
+/// |---|---|---|
+/// | How many voters should there be? | [`voters`](Self::voters) | the first available [`source`](Self::source) |
+/// | Is the configured size wrong? | [`contradiction`](Self::contradiction) | `reported`, or else `observed` |
+/// | Is a voter certainly missing? | [`fewest`](Self::fewest) | `voters`, unless `reported` and `of_processes` are lower |
+/// | Of how many does an election need a majority? | [`for_election`](Self::for_election) | `reported` or `voters`, and `of_processes` |
+/// | Does the leader shut a voter down? | [`of_leader`](Self::of_leader) | the leader's setting |
+/// | May a node stop? | [`for_stop_check`](Self::for_stop_check) | the largest number |
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct ClusterSize {
@@ -67,6 +78,12 @@ impl ClusterSize {
     /// Returns the number of voters below which one is certainly missing.
     pub fn fewest(&self) -> usize {
         self.reported.max(self.reported.and(self.of_processes)).map_or(self.voters, |size| size.min(self.voters))
+    }
+
+    /// Returns the size of which a leader needs a majority. A reported size of 1 may be that of a stray node.
+    pub fn for_election(&self) -> usize {
+        let voters = self.reported.filter(|size| *size > 1).unwrap_or(self.voters);
+        voters.max(self.of_processes.unwrap_or_default())
     }
 
     /// Limits a number of voters to [`of_leader`](Self::of_leader).

@@ -447,6 +447,9 @@ impl Issues {
         self.call_detectors(None, |detector, _| {
             all.extend(detector.pending(cluster).into_iter().map(|pending| (Name::from(detector.kind()), pending)));
         });
+        for (kind, pending) in &mut all {
+            self.ledger.complete_pending(kind, pending);
+        }
         all
     }
 

@@ -110,7 +110,9 @@ async fn group_of_an_earlier_version_stays_with_its_first_recipient_if_that_is_c
         let start = chat.calls().len();
         let _router = run(world.router().with_integration(with_template(&chat, of_node))).await;
         skip(600).await;
-        assert_eq!(messages(&chat, of_node, start), expected);
+        let mut messages = messages(&chat, of_node, start);
+        messages.sort();
+        assert_eq!(messages, expected);
     }
 }
 

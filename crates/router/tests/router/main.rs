@@ -27,6 +27,7 @@ mod lease;
 mod level;
 mod listeners;
 mod logs;
+mod messages;
 mod mistakes;
 mod mock_sink;
 mod mutes;

@@ -1,10 +1,10 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{
-    Acknowledgement, ClusterViews, Detail, LogRecord, Member, MemberRole, NodeView, Notification, Resource, Sample,
-    Signal, View,
+    Acknowledgement, ClusterViews, Detail, EpisodeId, IssueEvent, IssueKey, LogRecord, Member, MemberRole, NodeView,
+    Notification, Resource, Sample, Severity, Signal, View,
 };
 use tidegate_router::{Mute, MuteMatcher, Records};
-use tidegate_store::Space;
+use tidegate_store::{Change, Space, StateStore};
 
 use crate::world::{LEVEL, World, resource, run, wait};
 
@@ -119,18 +119,19 @@ async fn the_timeline_has_the_issues_responses_mutes_and_notifications_of_its_cl
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_start_of_an_updated_issue_has_a_remark_about_its_severity() {
+async fn updated_issue_of_an_earlier_version_has_an_opening_without_a_severity() {
     let world = World::new();
-    let start = world.now();
-    let router = run(world.router()).await;
-    for (node, level) in [("a", 0.9), ("b", 0.9), ("a", 0.99)] {
-        router.publish(world.level(node, level)).await;
-        wait(10).await;
-    }
-    router.stop().await;
-    let found = lines(&world, start).await;
-    assert!(found[0].starts_with("0 Opened") && found[0].contains("(The severity and text may"), "{found:?}");
-    assert_eq!(found[1], format!("10 Opened {LEVEL}"));
+    let key = IssueKey::new("level", resource("a"));
+    let opening =
+        IssueEvent::new(key, EpisodeId::new(world.now(), [1; 10]), Severity::Critical, "It is full", world.now());
+    let record = serde_json::to_string(&IssueEvent { sequence: 2, ..opening.clone() }).expect("JSON");
+    world
+        .state
+        .save(&[Change::put(Space::Snapshot, format!("issue/{}", opening.episode), record)])
+        .await
+        .expect("saved");
+    let entries = Records::new(world.state.clone()).timeline("orders", &[]).await.expect("readable");
+    assert_eq!((entries[0].severity, &*entries[0].summary), (None, "level at node a of cluster orders"));
 }
 
 #[tokio::test(start_paused = true)]

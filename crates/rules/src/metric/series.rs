@@ -397,6 +397,7 @@ impl Series {
         let summary = format!("{}: {reading} on {}", settings.alert.name(), self.resource());
         let mut pending = PendingIssue::new(self.resource(), settings.alert.severity(), summary);
         pending.is_observation = self.sequence.count() == 1;
+        pending.cause = Some(format!("Rule: {}.", settings.description()));
         Some(pending)
     }
 

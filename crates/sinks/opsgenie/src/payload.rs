@@ -68,7 +68,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
         titled("What to do: ", cut(&issue.remedy, REMEDY)),
         links,
-        titled("Where: ", resource) + "Since: " + &issue.since(),
+        titled("Where: ", resource) + "Since: " + &issue.since_for_message(),
         titled("Measured:\n", measurements(issue)),
         footer(issue),
     ])

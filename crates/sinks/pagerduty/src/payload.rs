@@ -125,7 +125,7 @@ fn details(issue: &IssueEvent) -> Map<String, Value> {
         ("guide", issue.guide_command().unwrap_or_default()),
         ("measured", readings(issue)),
         ("where", if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) }),
-        ("since", issue.since()),
+        ("since", issue.since_for_message()),
         ("stale", if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() }),
         ("episode", issue.episode.to_string()),
     ]);

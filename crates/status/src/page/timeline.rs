@@ -117,7 +117,8 @@ impl Row {
 
 /// Returns the severity of an entry that reports a problem.
 fn severity(entry: &TimelineEntry) -> Option<String> {
-    let is_report = matches!(entry.kind, TimelineKind::Opened | TimelineKind::Notification);
+    let is_report =
+        matches!(entry.kind, TimelineKind::Opened | TimelineKind::SeverityRose | TimelineKind::Notification);
     entry.severity.filter(|_| is_report).map(|severity| severity.to_string())
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{saved, with_agent, with_saved};
+use tidegate_event::internal::{Circumstances, saved, with_agent, with_saved};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
@@ -23,6 +23,9 @@ pub(crate) struct Delivered {
     /// The last accepted event shows a recovery.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_recovered: bool,
+    /// The circumstances that the last accepted event describes.
+    #[serde(default, skip_serializing_if = "Circumstances::is_usual")]
+    pub(crate) circumstances: Circumstances,
     /// The hash in the ID of the alert: of the router's name, or of the episode if the usual ID is in use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) agent: Option<u32>,
@@ -107,6 +110,7 @@ pub(crate) struct Received {
     pub(crate) acknowledgement: Option<Fingerprint>,
     pub(crate) mute: Option<Fingerprint>,
     pub(crate) is_recovered: bool,
+    pub(crate) circumstances: Circumstances,
 }
 
 /// The hash of a value such as an acknowledgement, to detect a change.
@@ -158,7 +162,7 @@ impl Delivered {
     pub(super) fn received(&self) -> Option<Received> {
         let (last_severity, at) = self.accepted?;
         let notified_at = self.notified_at.unwrap_or(at);
-        let Self { raised_at, acknowledgement, mute, is_recovered, .. } = *self;
+        let Self { raised_at, acknowledgement, mute, is_recovered, circumstances, .. } = *self;
         Some(Received {
             severity: self.severity(),
             last_severity,
@@ -168,6 +172,7 @@ impl Delivered {
             acknowledgement,
             mute,
             is_recovered,
+            circumstances,
         })
     }
 }
@@ -185,6 +190,7 @@ impl Received {
             acknowledgement,
             mute: None,
             is_recovered: issue.is_recovered(),
+            circumstances: saved(&issue.key).circumstances,
         }
     }
 }

@@ -38,7 +38,7 @@ struct Rejection {
 
 /// The consequence of a rejection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum AfterRejection {
     SendPlain,
     Wait(Duration),
     DeadLetter,
@@ -68,23 +68,23 @@ impl Rejections {
     }
 
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
-    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64) -> Verdict {
+    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64) -> AfterRejection {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
         let rejection =
             self.all.entry(entry).or_insert(Rejection { is_next_plain: false, earlier, most_waiting: 0, waits: 0 });
         rejection.is_next_plain = !rejection.is_next_plain;
         if rejection.is_next_plain {
-            return Verdict::SendPlain;
+            return AfterRejection::SendPlain;
         }
         self.waiting.insert(entry);
         rejection.most_waiting = rejection.most_waiting.max(self.waiting.len());
         let passed = accepted.saturating_sub(rejection.earlier);
         if passed >= rejection.most_waiting.max(others + 1) as u64 {
-            return Verdict::DeadLetter;
+            return AfterRejection::DeadLetter;
         }
         let steps = u32::try_from(self.waiting.len() + rejection.waits).unwrap_or(u32::MAX);
         rejection.waits += 1;
-        Verdict::Wait(WAIT.saturating_mul(steps).min(LONGEST_WAIT))
+        AfterRejection::Wait(WAIT.saturating_mul(steps).min(LONGEST_WAIT))
     }
 
     /// Returns whether the entry had a rejection.

@@ -9,7 +9,7 @@ use tidegate_store::Change;
 
 use super::entry::{Entry, Episode};
 use super::overtaking::Overtaking;
-use super::rejections::Verdict;
+use super::rejections::AfterRejection;
 use super::send::Call;
 use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting, agent};
 use crate::StoryKind;
@@ -139,6 +139,11 @@ impl Outbox {
         delivered.is_seen = true;
         delivered.is_in_doubt = false;
         delivered.is_recovered = ended.waiting.issue().is_some_and(IssueEvent::is_recovered);
+        delivered.circumstances = ended
+            .waiting
+            .issue()
+            .map(|issue| tidegate_event::internal::saved(&issue.key).circumstances)
+            .unwrap_or_default();
         delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
         delivered.accepted_order = stamp.order;
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
@@ -194,29 +199,32 @@ impl Outbox {
 
     /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
     fn rejected(&mut self, ended: Ended, reason: Reason, earlier: u64, gate: &mut Gate) -> Option<Change> {
-        let verdict = if gate.checks_rejections() { self.judge(&ended, earlier, gate) } else { Verdict::DeadLetter };
+        let verdict =
+            if gate.checks_rejections() { self.judge(&ended, earlier, gate) } else { AfterRejection::DeadLetter };
         let is_response = ended.purpose() == Some(Purpose::ShowResponse);
         let entry = &mut self.entries[ended.id];
         let episode = ended.waiting.stamp().episode;
-        if verdict != Verdict::SendPlain && !is_response {
+        if verdict != AfterRejection::SendPlain && !is_response {
             entry.episode_or_new(episode).rejected_at = Some(ended.at);
         }
         match verdict {
-            Verdict::DeadLetter => return Some(self.give_up(ended, reason, gate.checks_rejections())),
-            Verdict::Wait(wait) => {
+            AfterRejection::DeadLetter => return Some(self.give_up(ended, reason, gate.checks_rejections())),
+            AfterRejection::Wait(wait) => {
                 entry.not_before = Some(later(ended.at, wait));
                 gate.record_rejections(&reason, ended.at);
             }
-            Verdict::SendPlain if !gate.is_rejecting() => tracing::warn!(integration = %self.integration, %reason,
-                "the service has rejected an event; sending it as plain text"),
-            Verdict::SendPlain => {}
+            AfterRejection::SendPlain if !gate.is_rejecting() => {
+                tracing::warn!(integration = %self.integration, %reason,
+                "the service has rejected an event; sending it as plain text");
+            }
+            AfterRejection::SendPlain => {}
         }
         entry.episode_or_new(episode).pending.get_or_insert(ended.waiting);
         None
     }
 
     /// Returns the consequence of a rejection, and selects the episode for the next attempt.
-    fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> Verdict {
+    fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
         let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
         let entry = &mut self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
@@ -224,15 +232,15 @@ impl Outbox {
         // Without the close, a pager would add the next episode to its acknowledged incident.
         let is_acknowledged = entry.episodes.first().is_some_and(|episode| episode.delivered.acknowledgement.is_some());
         let needs_close = is_acknowledged && self.profile.keeps() == Keeps::Alerts;
-        if verdict != Verdict::SendPlain {
+        if verdict != AfterRejection::SendPlain {
             entry.stop_overtaking();
         }
         match verdict {
-            Verdict::Wait(_) if matches!(entry.overtaking, Overtaking::Passed(_)) => Verdict::DeadLetter,
-            Verdict::Wait(_) if delays_next_episode && !needs_close && entry.overtake(ended.at) => {
-                Verdict::Wait(Duration::ZERO)
+            AfterRejection::Wait(_) if matches!(entry.overtaking, Overtaking::Passed(_)) => AfterRejection::DeadLetter,
+            AfterRejection::Wait(_) if delays_next_episode && !needs_close && entry.overtake(ended.at) => {
+                AfterRejection::Wait(Duration::ZERO)
             }
-            Verdict::Wait(_) if is_letter && entry.episodes.len() == 1 => Verdict::DeadLetter,
+            AfterRejection::Wait(_) if is_letter && entry.episodes.len() == 1 => AfterRejection::DeadLetter,
             other => other,
         }
     }

@@ -17,7 +17,7 @@ pub(super) struct Group<'a>(pub(super) Vec<(&'a Name, &'a Gossip)>);
 
 /// The result for the responses of a round.
 #[derive(Debug, Default)]
-pub(super) struct Verdict {
+pub(super) struct Identification {
     /// Whether a known voter has responded, or a node that gossips with one.
     pub(super) has_known_voters: bool,
     /// The addresses that lead to the monitored cluster.
@@ -40,14 +40,15 @@ pub(super) struct Identity<'a> {
 }
 
 impl Identity<'_> {
-    pub(super) fn judge(self, responses: &[NodeGossip]) -> Verdict {
+    pub(super) fn judge(self, responses: &[NodeGossip]) -> Identification {
         let (mut known, others): (Vec<_>, Vec<_>) =
             Group::all(responses).into_iter().partition(|group| self.has_known_process(group));
         let (restarted, mut others): (Vec<_>, Vec<_>) = others.into_iter().partition(|group| {
             self.has_restarted_voters(group) && !self.is_stranger(group) && !self.is_rival(group, &known)
         });
         known.extend(restarted);
-        let mut verdict = Verdict { has_known_voters: !known.is_empty(), own: names(&known), ..Verdict::default() };
+        let mut verdict =
+            Identification { has_known_voters: !known.is_empty(), own: names(&known), ..Identification::default() };
         others.retain(Group::is_cluster);
         if let Some(successor) = others.iter().find(|group| self.is_successor(group, &verdict)) {
             verdict.successor = names(std::slice::from_ref(successor));
@@ -63,7 +64,7 @@ impl Identity<'_> {
     }
 
     /// Returns whether a group is certainly another cluster, and all configured addresses lead to it.
-    fn is_successor(self, group: &Group<'_>, verdict: &Verdict) -> bool {
+    fn is_successor(self, group: &Group<'_>, verdict: &Identification) -> bool {
         let is_other = verdict.has_known_voters || self.is_stranger(group) || self.is_new_in_file(group);
         // A voter that was installed again without its cluster settings leads alone.
         let is_former_voter = group.entries().all(|entry| self.is_at_known_voter(entry));

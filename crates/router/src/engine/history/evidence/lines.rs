@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{is_name_of, node_names};
+use tidegate_event::internal::{may_be_same_node, node_names};
 use tidegate_event::{ClusterState, Event, IssueEvent, IssueKey, LogRecord, Name, Resource};
 
 use crate::readings::recent_lines::{RecentLines, importance, pattern, shortened};
@@ -58,7 +58,7 @@ impl Collector {
     }
 
     fn concerns(&self, log: &Resource) -> bool {
-        let is_own = |name: &Name| self.nodes.iter().any(|node| is_name_of(name, node) || is_name_of(node, name));
+        let is_own = |name: &Name| self.nodes.iter().any(|node| may_be_same_node(name, node));
         self.nodes.is_empty() || log.node.as_ref().is_some_and(is_own)
     }
 

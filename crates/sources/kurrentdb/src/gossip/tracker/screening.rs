@@ -11,7 +11,7 @@ use tidegate_event::{ClusterChange, ClusterSetup, Name, ViewError, ViewErrorKind
 use super::ClusterTracker;
 use crate::gossip::comparison::Comparison;
 use crate::gossip::entries::{self, merge_superseded};
-use crate::gossip::identity::{Group, Identity, Verdict};
+use crate::gossip::identity::{Group, Identification, Identity};
 use crate::gossip::members::{KnownMember, Members, Standby, Turnover};
 use crate::gossip::response::Gossip;
 use crate::gossip::{NODE_LIMIT, NodeGossip, successes};
@@ -45,7 +45,7 @@ pub(in crate::gossip) struct Move {
 
 impl ClusterTracker {
     /// Returns the verdict on the responses that a round has so far.
-    pub(in crate::gossip) fn judge(&self, responses: &[NodeGossip]) -> Verdict {
+    pub(in crate::gossip) fn judge(&self, responses: &[NodeGossip]) -> Identification {
         let settings = &*self.settings;
         if self.members.is_known() {
             return Identity { settings, members: &self.members, added: &self.added, strangers: &self.strangers }
@@ -53,7 +53,7 @@ impl ClusterTracker {
         }
         let verdict =
             Identity { settings, members: &likeliest_members(responses), added: &[], strangers: &[] }.judge(responses);
-        Verdict { successor: Vec::new(), ..verdict }
+        Identification { successor: Vec::new(), ..verdict }
     }
 
     /// Leaves one entry for each member, and replaces the responses of other clusters by an error.
@@ -84,7 +84,7 @@ impl ClusterTracker {
     }
 
     /// Records the processes of a cluster that has its own leader while the known one has a leader too.
-    fn remember_strangers(&mut self, verdict: &Verdict, responses: &[NodeGossip]) {
+    fn remember_strangers(&mut self, verdict: &Identification, responses: &[NodeGossip]) {
         let led = |names: &[Name]| -> Vec<&Gossip> {
             let views = responses.iter().filter(|(name, _)| names.contains(name)).flat_map(|(_, gossip)| gossip);
             views.filter(|view| view.follows_leader()).collect()
@@ -95,7 +95,7 @@ impl ClusterTracker {
     }
 
     /// Forgets the cluster for its successor. That waits while the known voters respond, unless the addresses were edited.
-    fn follow(&mut self, verdict: &Verdict, now: DateTime<Utc>) -> bool {
+    fn follow(&mut self, verdict: &Identification, now: DateTime<Utc>) -> bool {
         let successor = &verdict.successor;
         if successor.is_empty() {
             self.screening.elsewhere_since = None;

@@ -1,0 +1,202 @@
+//! Composes the texts of an event from the words of its detector. No other code edits these texts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved};
+use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Stability};
+
+use crate::kinds::commands::Platforms;
+use crate::kinds::notes::Notes;
+use crate::kinds::title;
+use crate::{IssueDetails, safeguard};
+
+/// The end of the cause of an unstable issue.
+pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
+pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
+
+/// The facts about the clusters that complete a detector's texts.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Composer {
+    pub(crate) notes: Notes,
+    pub(crate) platforms: Platforms,
+    /// The state after the last gossip round, by cluster.
+    pub(crate) clusters: BTreeMap<Option<Name>, Arc<ClusterState>>,
+}
+
+/// The last statement of a detector about an issue.
+#[derive(Debug, Clone)]
+pub(crate) struct Report {
+    /// The problem, in the words of the last finding that has shown it.
+    pub(crate) details: IssueDetails,
+    pub(crate) phase: Phase,
+    /// Without the acknowledgement and the worst state, which belong to the episode and not to a finding.
+    pub(crate) saved: Saved,
+    /// The remedy that was sent before a restart. It applies until the first gossip round shows whether it is still needed.
+    pub(crate) sent_remedy: Option<Name>,
+}
+
+/// The state of the problem. The text replaces the cause.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Present,
+    /// The data is missing.
+    Stale(String),
+    /// The value is normal, and the detector waits before the close.
+    Recovered(String),
+    /// The problem of an unstable issue is gone, and may return.
+    Gone(String),
+    Closed(String),
+}
+
+/// The texts of an event, and the attachments that describe them.
+pub(crate) struct Message {
+    pub(crate) summary: String,
+    pub(crate) cause: String,
+    pub(crate) remedy: Name,
+    pub(crate) saved: Saved,
+}
+
+impl Composer {
+    /// Composes a message. `open`: the issues whose problem exists, one of which may explain this one.
+    pub(crate) fn compose<'a>(
+        &self,
+        key: &IssueKey,
+        report: &Report,
+        open: impl Iterator<Item = &'a IssueEvent>,
+    ) -> Message {
+        let mut saved = report.saved.clone();
+        // 1. The safeguard, and 2. the commands of the platform.
+        let remedy = match (self.cluster(key), &report.sent_remedy) {
+            // A restored issue of a whole cluster has no nodes until its next finding.
+            (state, Some(sent)) if state.is_none() || node_names(key).next().is_none() => sent.clone(),
+            (state, _) => {
+                let of_safeguard = state.map(|state| safeguard::circumstances(state, key)).unwrap_or_default();
+                saved.circumstances = Circumstances { is_outage: saved.circumstances.is_outage, ..of_safeguard };
+                self.remedy(key, &report.details.remedy)
+            }
+        };
+        // 3. The notes, and 4. the stability.
+        let (cause, notes) = match &report.phase {
+            Phase::Present if saved.stability == Stability::Unstable => {
+                (&report.details.cause, self.notes.of(key, open) + UNSTABLE)
+            }
+            Phase::Present => (&report.details.cause, self.notes.of(key, open)),
+            Phase::Gone(cause) => (cause, GONE.to_owned()),
+            Phase::Stale(cause) | Phase::Recovered(cause) | Phase::Closed(cause) => (cause, String::new()),
+        };
+        saved.notes = (!notes.is_empty()).then(|| notes.as_str().into());
+        // 5. The title of a problem that has ended.
+        let title = match report.phase {
+            Phase::Present | Phase::Stale(_) if !saved.within_limit => None,
+            Phase::Stale(_) | Phase::Closed(_) => title::of(key),
+            Phase::Present | Phase::Recovered(_) | Phase::Gone(_) => {
+                title::of(key).map(|title| format!("{RECOVERED}{title}"))
+            }
+        };
+        Message {
+            summary: title.unwrap_or_else(|| report.details.summary.clone()),
+            cause: format!("{cause}{notes}"),
+            remedy,
+            saved,
+        }
+    }
+
+    /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
+    pub(crate) fn remedy(&self, key: &IssueKey, own: &Name) -> Name {
+        let advice = self.cluster(key).and_then(|state| safeguard::for_issue(state, key, own));
+        let remedy = advice.map_or_else(|| own.clone(), Name::from);
+        self.platforms.adapt(key, &remedy).unwrap_or(remedy)
+    }
+
+    /// Returns the remedy of a problem that has no issue yet. Without one from its detector, a built-in kind refers to its guide.
+    pub(crate) fn pending_remedy(&self, key: &IssueKey, own: Option<Name>) -> Option<Name> {
+        let guide = || Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into());
+        Some(self.remedy(key, &own.or_else(guide)?))
+    }
+
+    pub(crate) fn cluster(&self, key: &IssueKey) -> Option<&ClusterState> {
+        self.clusters.get(&key.resource().cluster).map(|state| &**state)
+    }
+}
+
+impl Report {
+    /// Creates the report of a finding that shows the problem.
+    pub(crate) fn new(key: &IssueKey, details: IssueDetails, is_unstable: bool) -> Self {
+        let mut saved = of_finding(key);
+        saved.stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
+        Self { details, phase: Phase::Present, saved, sent_remedy: None }
+    }
+
+    /// Restores the report from which an event was composed.
+    pub(crate) fn of(issue: &IssueEvent) -> Self {
+        let details = reported(issue);
+        let phase = match issue.stability() {
+            Stability::Recovering => Phase::Gone(without_notes(issue).to_owned()),
+            _ if issue.stale => Phase::Stale(issue.cause.clone()),
+            _ if saved(&issue.key).within_limit && details.cause != without_notes(issue) => {
+                Phase::Recovered(issue.cause.clone())
+            }
+            _ => Phase::Present,
+        };
+        let sent_remedy = (details.remedy != issue.remedy).then(|| issue.remedy.clone());
+        Self { details, phase, saved: of_finding(&issue.key), sent_remedy }
+    }
+
+    /// Enters a phase in which the detector no longer shows the problem.
+    pub(crate) fn enter(&mut self, phase: Phase) {
+        let saved = &mut self.saved;
+        match phase {
+            Phase::Present => {}
+            Phase::Stale(_) => saved.catching_up = false,
+            Phase::Recovered(_) => saved.within_limit = true,
+            Phase::Gone(_) => saved.stability = Stability::Recovering,
+            Phase::Closed(_) => {
+                (saved.stability, saved.reason, saved.circumstances) =
+                    (Stability::Steady, None, Circumstances::default());
+                (saved.within_limit, saved.catching_up) = (false, false);
+            }
+        }
+        self.phase = phase;
+    }
+
+    /// Returns its texts that differ from those of a `message`.
+    pub(crate) fn differences(&self, message: &Message) -> Reported {
+        let IssueDetails { summary, cause, remedy, .. } = &self.details;
+        Reported {
+            summary: (*summary != message.summary).then(|| summary.clone()),
+            cause: (*cause != message.cause).then(|| cause.clone()),
+            remedy: (*remedy != message.remedy).then(|| remedy.clone()),
+        }
+    }
+}
+
+/// Returns an issue in the words of its detector. A detector that continues an issue after a restart must use these.
+pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
+    let Reported { summary, cause, remedy } = Reported::of(issue).cloned().unwrap_or_default();
+    IssueDetails {
+        severity: issue.severity,
+        summary: summary.unwrap_or_else(|| issue.summary.clone()),
+        cause: cause.unwrap_or_else(|| without_notes(issue).to_owned()),
+        remedy: remedy.unwrap_or_else(|| issue.remedy.clone()),
+        evidence: issue.evidence.clone(),
+    }
+}
+
+/// Returns the attachments of a key without those of its episode.
+pub(crate) fn of_finding(key: &IssueKey) -> Saved {
+    let mut saved = saved(key).clone();
+    (saved.acknowledgement, saved.problem) = (None, None);
+    saved
+}
+
+/// Returns the cause of a restored event without the sentences that were added to it.
+fn without_notes(issue: &IssueEvent) -> &str {
+    // Earlier versions did not save the notes.
+    let notes = saved(&issue.key).notes.as_deref().unwrap_or(match issue.stability() {
+        Stability::Recovering => GONE,
+        Stability::Unstable => UNSTABLE,
+        _ => "",
+    });
+    issue.cause.strip_suffix(notes).unwrap_or(&issue.cause)
+}

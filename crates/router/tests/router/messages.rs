@@ -1,0 +1,143 @@
+//! The texts of an open alert stay true, and one crash is one alert.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::TimeDelta;
+use tidegate_detect::{Detector, IssueDetails, NodeFatal};
+use tidegate_event::{
+    ClusterState, ClusterViews, Fields, IssueKey, LogLevel, LogRecord, NodeState, Resource, Severity,
+};
+use tidegate_router::{Mute, MuteMatcher, Recipients, Records, RouteSettings, TimelineKind};
+use tidegate_sink::Profile;
+use tokio::time::Instant;
+
+use crate::acknowledgements::{timeline, with_settings};
+use crate::alerts::last;
+use crate::mock_sink::MockSink;
+use crate::world::{Running, World, integration, resource, run, skip, wait};
+
+const NODES: [&str; 4] = ["db-1.db.prod.svc:2113", "db-2.db.prod.svc:2113", "vm:1", "vm:2"];
+
+fn node_fatal() -> impl Detector {
+    NodeFatal::builder().build().expect("the defaults")
+}
+
+/// Publishes a gossip round, in which the last node may lead without a majority.
+async fn gossip(world: &World, router: &Running, has_lone_leader: bool) {
+    let mut state = ClusterState::default();
+    state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
+    state.leaders = vec![state.nodes[3].member.clone()];
+    state.lone_leader = has_lone_leader.then(|| NODES[3].into());
+    let views = ClusterViews {
+        resource: Resource::new().with_cluster("orders"),
+        at: world.now(),
+        expected: None,
+        nodes: Vec::new(),
+    };
+    router.handle.publish(Arc::new(state).into_signals(views)).await.expect("it runs");
+    wait(1).await;
+}
+
+async fn crash(world: &World, router: &Running, log: &str) {
+    let line = LogRecord::new(resource(log), "Host terminated unexpectedly.", world.now()).with_level(LogLevel::Fatal);
+    router.publish(line.with_fields(Fields::from_iter([("ProcessId", 7)])).into()).await;
+    wait(1).await;
+}
+
+async fn report_down(router: &Running, node: &str) {
+    let key = IssueKey::new("cluster-consensus", resource(node));
+    router.handle.raise(key, IssueDetails::new(Severity::Error, "Down")).await.expect("a free kind");
+    wait(5).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn advice_follows_the_cluster_at_once_and_silently_with_a_restart_at_any_point() {
+    let rounds = [false, true, true, false, false];
+    for restart in 0..=rounds.len() {
+        let (world, start) = (World::new(), Instant::now());
+        let chat = MockSink::with(Profile::new("chat").with_update_interval(Duration::from_hours(1)));
+        let builder = || world.router().with_detector(node_fatal()).with_integration(integration("chat", &chat));
+        let mut router = run(builder()).await;
+        gossip(&world, &router, false).await;
+        crash(&world, &router, NODES[0]).await;
+        let (usual, mut shown) = (last(&chat).remedy, false);
+        for (index, has_lone_leader) in rounds.into_iter().enumerate() {
+            if index == restart {
+                router.stop().await;
+                router = run(builder()).await;
+                // The detector repeats its texts before the first round.
+                router.publish(world.line("Started.")).await;
+                wait(1).await;
+                assert_eq!(last(&chat).remedy != usual, shown, "restart before round {restart}");
+            }
+            gossip(&world, &router, has_lone_leader).await;
+            shown = has_lone_leader;
+            let remedy = last(&chat).remedy;
+            assert!(
+                if shown { remedy.starts_with("Start or restart no node") } else { remedy == usual },
+                "{restart}: {remedy}"
+            );
+        }
+        assert_eq!(timeline(&chat, start), ["0 open"; 3]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn crash_notifies_once_under_each_name_of_its_log_but_never_hides_a_neighbour() {
+    let of_first = [NODES[0], "db-1.db.prod.svc", "db-1", "prod/db-1"].map(|log| (log, NODES[0], 1));
+    let others = [("db-2", NODES[0], 2), ("vm:1", "vm:2", 2), ("vm", "vm:2", 2)];
+    for (log, node, alerts) in of_first.into_iter().chain(others) {
+        let (world, chat) = (World::new(), MockSink::new("chat"));
+        let router = run(world.router().with_detector(node_fatal()).with_integration(integration("chat", &chat))).await;
+        gossip(&world, &router, false).await;
+        crash(&world, &router, log).await;
+        report_down(&router, node).await;
+        assert_eq!(chat.accepted().len(), alerts, "log {log}, node {node}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn timeline_has_the_opening_as_it_was_and_each_rise() {
+    let world = World::new();
+    for level in [0.9, 0.99, 0.9, 0.99, 0.1] {
+        let router = run(world.router().with_steady_issues(false)).await;
+        router.publish(world.level("a", level)).await;
+        wait(10).await;
+        router.stop().await;
+    }
+    let entries = Records::new(world.state.clone()).timeline("orders", &[]).await.expect("readable");
+    let course: Vec<_> = entries.iter().filter_map(|entry| Some((entry.kind, entry.severity?))).collect();
+    let rise = (TimelineKind::SeverityRose, Severity::Critical);
+    assert_eq!(
+        course,
+        [(TimelineKind::Opened, Severity::Warning), rise, rise, (TimelineKind::Resolved, Severity::Critical)]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn predicted_escalation_allows_for_a_planned_mute_and_for_the_alert_of_the_same_incident() {
+    let (world, pager, start) = (World::new(), MockSink::new("pager"), Instant::now());
+    let step = with_settings("pager", &pager, RouteSettings::new().with_escalate_after(Duration::from_mins(15)));
+    let router = run(world.router().with_detector(node_fatal()).with_integration(step)).await;
+    let minute = {
+        let now = world.now();
+        move |minutes| now + TimeDelta::minutes(minutes)
+    };
+    let matcher = MuteMatcher::new().with_kind("level");
+    router.handle.mute(Mute::new("m", matcher, minute(10), minute(30))).await.expect("valid");
+    router.publish(world.level("a", 0.9)).await;
+    crash(&world, &router, NODES[0]).await;
+    report_down(&router, NODES[0]).await;
+
+    let (snapshot, integrations) =
+        (router.handle.snapshot().await.expect("it runs"), router.handle.integrations().await.expect("it runs"));
+    let (holds, deliveries) = (snapshot.holds(world.now()), router.handle.deliveries().await.expect("it runs"));
+    let recipients = Recipients::new(&integrations, &holds).with_open(&snapshot.issues, &deliveries);
+    let predicted = |issue| recipients.of_open(&[issue]).standings[0].at.map(|at| (at - minute(0)).num_minutes());
+    assert_eq!(snapshot.issues.iter().map(predicted).collect::<Vec<_>>(), [None, Some(45), Some(15)]);
+    skip(880).await;
+    wait(40).await;
+    skip(2_700).await;
+    assert_eq!(timeline(&pager, start), ["15 open", "45 open"]);
+}
