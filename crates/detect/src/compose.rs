@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved};
+use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved, with_nodes};
 use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Stability};
 
 use crate::kinds::commands::Platforms;
@@ -111,8 +111,12 @@ impl Composer {
 
     /// Returns the remedy of a problem that has no issue yet. Without one from its detector, a built-in kind refers to its guide.
     pub(crate) fn pending_remedy(&self, key: &IssueKey, own: Option<Name>) -> Option<Name> {
-        let guide = || Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into());
-        Some(self.remedy(key, &own.or_else(guide)?))
+        let own =
+            own.or_else(|| Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into()))?;
+        // A pending problem of a whole cluster does not name its nodes, so it may be about any last copy.
+        let copies = self.cluster(key).filter(|_| key.resource().node.is_none()).map(ClusterState::last_copies);
+        let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
+        Some(self.remedy(&key, &own))
     }
 
     pub(crate) fn cluster(&self, key: &IssueKey) -> Option<&ClusterState> {
@@ -178,7 +182,7 @@ pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
         severity: issue.severity,
         summary: summary.unwrap_or_else(|| issue.summary.clone()),
         cause: cause.unwrap_or_else(|| without_notes(issue).to_owned()),
-        remedy: remedy.unwrap_or_else(|| issue.remedy.clone()),
+        remedy: remedy.unwrap_or_else(|| without_former_advice(issue)),
         evidence: issue.evidence.clone(),
     }
 }
@@ -190,6 +194,13 @@ pub(crate) fn of_finding(key: &IssueKey) -> Saved {
     saved
 }
 
+/// Returns the remedy of a restored event. If an earlier version has replaced it by its safeguard, the detector's own is lost.
+fn without_former_advice(issue: &IssueEvent) -> Name {
+    let is_replaced = |kind: &&Kind| !kind.is_permanent && issue.remedy.contains("Recover a cluster\" in the manual");
+    let guide = |kind: &Kind| format!("Follow `tidegate guide {}`.", kind.name).into();
+    Kind::of(&issue.key).filter(is_replaced).map_or_else(|| issue.remedy.clone(), guide)
+}
+
 /// Returns the cause of a restored event without the sentences that were added to it.
 fn without_notes(issue: &IssueEvent) -> &str {
     // Earlier versions did not save the notes.
@@ -199,4 +210,41 @@ fn without_notes(issue: &IssueEvent) -> &str {
         _ => "",
     });
     issue.cause.strip_suffix(notes).unwrap_or(&issue.cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::{EpisodeId, EventLoss, Resource, Severity};
+
+    use super::*;
+    use crate::test_util::{at, node};
+
+    #[test]
+    fn pending_outage_protects_the_last_copy_of_lost_events() {
+        let mut loss = EventLoss::default();
+        loss.copies = vec!["a".into()];
+        let mut state = ClusterState::default();
+        state.losses = vec![loss];
+        let composer = Composer { clusters: [(Some("orders".into()), Arc::new(state))].into(), ..Composer::default() };
+        let outage = IssueKey::new("cluster-unavailable", Resource::new().with_cluster("orders"));
+        let remedy = composer.pending_remedy(&outage, Some("Start a.".into())).expect("a remedy");
+        assert!(remedy.starts_with("Disable the automatic restart of a,"), "{remedy}");
+    }
+
+    #[test]
+    fn advice_of_an_earlier_version_is_not_taken_for_that_of_the_detector() {
+        let mut issue = IssueEvent::new(
+            IssueKey::new("node-fatal", node("a")),
+            EpisodeId::new(at(0), [0; 10]),
+            Severity::Critical,
+            "",
+            at(0),
+        );
+        issue.remedy = "Keep all nodes except b stopped. Follow \"Recover a cluster\" in the manual.".into();
+        let report = Report::of(&issue);
+        assert_eq!(
+            (&*report.details.remedy, report.sent_remedy),
+            ("Follow `tidegate guide node-fatal`.", Some(issue.remedy))
+        );
+    }
 }

@@ -6,8 +6,9 @@ use tidegate_event::{ClusterState, IssueKey, Name};
 use crate::consensus::list;
 use crate::kinds::commands::{RECOVERY, STATUS};
 use crate::remedy::plain_name;
-use crate::{ClusterConsensus, EventsLost};
+use crate::{ClusterConsensus, EventsLost, NodeFatal};
 
+const START_NO_NODE: &str = "Start or restart no node yet.";
 /// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
 pub(crate) const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
 
@@ -35,7 +36,9 @@ pub fn for_copies<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a 
 /// Returns the remedy that replaces the `own` one of a built-in issue.
 pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Option<String> {
     let advice = replacement(state, issue);
-    let may_start_nodes = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE].contains(&Kind::of(issue)?.name);
+    let may_start_nodes = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, NodeFatal::KIND]
+        .contains(&Kind::of(issue)?.name)
+        && !advice.as_deref().unwrap_or(own).starts_with(START_NO_NODE);
     let Some(leader) = state.former_lone_leader.as_ref().filter(|_| may_start_nodes) else { return advice };
     let condition = format!(
         "If {} has run with `ClusterSize=1`, start no node yet, and follow {RECOVERY}. Otherwise: ",
@@ -86,7 +89,7 @@ pub(crate) fn for_lone_leader(state: &ClusterState) -> Option<String> {
 pub(crate) fn check_size(leaders: &[Name]) -> String {
     let one_of = if leaders.len() > 1 { "one of " } else { "" };
     format!(
-        "Start or restart no node yet. If {one_of}{} runs with `ClusterSize=1`, follow {RECOVERY}. Otherwise check port 2113 \
+        "{START_NO_NODE} If {one_of}{} runs with `ClusterSize=1`, follow {RECOVERY}. Otherwise check port 2113 \
          between the nodes.",
         list(leaders)
     )

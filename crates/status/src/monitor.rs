@@ -162,7 +162,12 @@ impl Monitor {
         let snapshot = self.snapshot().await?;
         let issue = snapshot.issues.iter().find(|issue| issue.episode == episode && !is_group(&issue.key));
         let Some(issue) = issue else { return self.current().await };
-        match in_time(self.handle.deliveries_of(issue.key.clone())).await? {
+        // Whether it will escalate depends on the other issues of its incident.
+        let may_be_covered = |deliveries: &Deliveries| {
+            tidegate_event::internal::Kind::of(&issue.key).is_some_and(|kind| kind.incident.is_some())
+                && deliveries.values().any(|one| one.get(episode).escalates_at.is_some())
+        };
+        match in_time(self.handle.deliveries_of(issue.key.clone())).await?.filter(|own| !may_be_covered(own)) {
             Some(deliveries) => self.current_with(snapshot, Arc::new(deliveries)).await,
             None => self.current().await,
         }

@@ -124,9 +124,12 @@ impl TimelineEntry {
         let opening = match recap.opening {
             Some(opening) => entry(TimelineKind::Opened, issue.opened_at, *opening),
             // Only its identity is certain. The severity of an alert is a part of that.
-            None if was_updated && is_own_or_raised(&issue.key) => {
-                Self { severity: None, summary: issue.key.to_string(), ..saved }
-            }
+            None if was_updated && is_own_or_raised(&issue.key) => Self {
+                severity: None,
+                summary: issue.key.to_string(),
+                details: Some(format!("Later {}: {}", issue.severity, issue.summary)),
+                ..saved
+            },
             None => saved,
         };
         let rises = recap.rises.into_iter().map(move |rise| entry(TimelineKind::SeverityRose, rise.at, rise));

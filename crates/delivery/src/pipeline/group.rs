@@ -28,6 +28,8 @@ pub(super) struct Group {
     /// The key by which new members join; `None` if its route is gone.
     pub(super) identity: Option<IssueKey>,
     pub(super) timing: Timing,
+    /// Whether a member has set these times. They are not saved.
+    pub(super) has_timing: bool,
     pub(super) members: Members,
     pub(super) listings: Listings,
     /// The last event; `None` until the first message is due.
@@ -55,6 +57,7 @@ impl Group {
             key,
             identity: None,
             timing,
+            has_timing: false,
             members: Members::default(),
             listings: Listings::default(),
             last: None,

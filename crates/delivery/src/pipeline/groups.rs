@@ -200,8 +200,8 @@ impl Groups {
         let group = &mut self.all[id];
         group.is_whole = self.is_whole;
         // A member that only stays here may have the times of another route.
-        if current != Some(id) || group.identity.as_ref().is_none_or(shares_route) {
-            group.timing = placement.timing;
+        if current != Some(id) || !group.has_timing || group.identity.as_ref().is_none_or(shares_route) {
+            (group.timing, group.has_timing) = (placement.timing, true);
         }
         if issue.is_closed() {
             self.of_member.remove(&issue.key);

@@ -398,6 +398,7 @@ impl Series {
         let mut pending = PendingIssue::new(self.resource(), settings.alert.severity(), summary);
         pending.is_observation = self.sequence.count() == 1;
         pending.cause = Some(format!("Rule: {}.", settings.description()));
+        pending.remedy = Some(settings.default_remedy().into());
         Some(pending)
     }
 

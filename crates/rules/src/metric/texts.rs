@@ -88,6 +88,10 @@ impl Settings {
         }
     }
 
+    pub(super) fn default_remedy(&self) -> String {
+        format!("Find out why the value has changed. If it is normal, adjust rule {}.", self.alert.name())
+    }
+
     pub(super) fn met(&self, series: &Series, value: Value, is_critical: bool, began: i64, at: i64) -> Finding {
         let resource = series.resource();
         let reading = self.reading(series.unit, value.number);
@@ -108,8 +112,7 @@ impl Settings {
         let measured = if self.alert.has_summary() { format!("Measured {bound}{figures}. ") } else { String::new() };
         let cause = format!("{measured}Rule: {}. {state}{partial}", self.description());
         let severity = if is_critical { Severity::Critical } else { self.alert.severity() };
-        let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {name}.");
-        let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(remedy);
+        let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(self.default_remedy());
         let mut finding = self.open(resource, &series.labels, details.with_evidence([reading]), began, at);
         set_within_limit(&mut finding.key, self.is_normal(value));
         finding

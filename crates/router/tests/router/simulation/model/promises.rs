@@ -80,6 +80,13 @@ fn new_members_page_if_the_severity_falls_again_during_an_outage() {
     assert!(!cases.is_empty() && cases.iter().all(|case| case.is_kept), "{cases:?}");
 }
 
+#[test]
+fn digest_keeps_its_times_if_a_restart_finds_only_ended_members() {
+    let schedule = &Schedule::with_backlogs(934);
+    let cases = only_news_rings(&Run { schedule, trace: &driver::trace(schedule) });
+    assert!(cases.iter().all(|case| case.is_kept), "{cases:?}");
+}
+
 impl Request {
     fn describe(&self) -> String {
         let action = self.message.as_ref().map(|message| (message.action, message.is_acknowledged));
