@@ -59,8 +59,6 @@ pub enum TimelineKind {
     Notification,
     /// An issue opened.
     Opened,
-    /// The severity of an issue rose.
-    SeverityRose,
     /// A mute began.
     Muted,
     /// Someone acknowledged an issue.
@@ -75,6 +73,8 @@ pub enum TimelineKind {
     VersionChanged,
     /// tidegate was not running from this time on.
     NotMonitored,
+    /// The severity of an issue rose.
+    SeverityRose,
 }
 
 impl TimelineKind {
