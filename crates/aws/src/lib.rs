@@ -46,6 +46,7 @@ mod connection;
 mod credentials;
 mod deprecated;
 mod failure;
+mod flow;
 mod meaning;
 mod name;
 mod no_response;
@@ -63,6 +64,8 @@ pub use connection::AwsConnection;
 #[allow(deprecated, reason = "the former names are deprecated")]
 pub use deprecated::{AwsError, AwsErrorKind, Suspicion, Verdict};
 pub use failure::AwsFailure;
+#[doc(hidden)]
+pub use flow::{Concurrency, Quota};
 pub use meaning::Meaning;
 pub use name::shorten;
 pub use outcomes::Outcomes;

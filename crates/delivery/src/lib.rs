@@ -25,6 +25,7 @@ mod route_settings;
 pub mod routing;
 mod saved;
 mod series_count;
+mod sink_issue;
 mod subscription;
 
 pub use error::{RouterError, RouterErrorKind};
@@ -75,6 +76,7 @@ pub use self::{
     saved::notifications::{Notifications, load_notification},
     saved::record::Record,
     saved::removed::RemovedIntegrations,
+    sink_issue::{DROPPED_EVENTS, failed_integration},
 };
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
@@ -87,7 +89,7 @@ pub const DETECTOR_FAILING: &str = "detector-failing";
 pub const ISSUE_DIGEST: &str = "issue-digest";
 /// The kind of the issue for an integration whose [listener](tidegate_sink::Listener) has no connection.
 pub const LISTENER_UNAVAILABLE: &str = "listener-unavailable";
-/// The kind of the issue for an unavailable integration.
+/// The kind of the issue for an integration that is unavailable, or drops logs or metrics.
 pub const SINK_UNAVAILABLE: &str = "sink-unavailable";
 /// The kind of the issue for an unavailable source.
 pub const SOURCE_UNAVAILABLE: &str = "source-unavailable";

@@ -115,7 +115,7 @@ pub use tidegate_delivery::{
 pub use tidegate_delivery::{
     Action, BatchLane, Course, Evidence, Gate, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries,
     OpenDelivery, Reach, ReachState, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Worst,
-    is_group, routing,
+    failed_integration, is_group, routing,
 };
 #[doc(hidden)]
 #[allow(deprecated)]

@@ -144,6 +144,8 @@ pub struct IntegrationStatus {
     pub batch_waiting: usize,
     /// Their approximate size in memory.
     pub waiting_bytes: usize,
+    /// How long the oldest of these logs and metrics has waited since its timestamp; `None` if none waits.
+    pub batch_delay: Option<TimeDelta>,
     /// The number of metric series that it has selected in the last hour. Above 7,000, this is an estimate.
     pub series: usize,
     /// The number of accepted events.

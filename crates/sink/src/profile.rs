@@ -48,6 +48,7 @@ pub struct Profile {
     has_shared_ids: bool,
     has_portable_receipts: bool,
     has_exact_rejections: bool,
+    has_strict_order: bool,
     series_price: Option<Box<SeriesPrice>>,
 }
 
@@ -89,6 +90,7 @@ impl Profile {
             has_shared_ids: false,
             has_portable_receipts: false,
             has_exact_rejections: false,
+            has_strict_order: false,
             series_price: None,
         }
     }
@@ -297,6 +299,18 @@ impl Profile {
     /// Returns whether the sink rejects only log records and samples that are invalid.
     pub fn has_exact_rejections(&self) -> bool {
         self.has_exact_rejections
+    }
+
+    /// Lets no log record or sample overtake a failed one, even if the rest of its batch was accepted. Use it if a batch takes
+    /// several requests, and the service needs them in order. By default, only a batch that fails as a whole delays later ones.
+    pub fn with_strict_order(mut self) -> Self {
+        self.has_strict_order = true;
+        self
+    }
+
+    /// Returns whether later log records and samples wait for the retry of each failed one.
+    pub fn has_strict_order(&self) -> bool {
+        self.has_strict_order
     }
 
     /// Declares that people read the messages, and that an edit is silent. When an open issue is muted, the sink then gets an

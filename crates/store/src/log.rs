@@ -163,6 +163,12 @@ pub trait EventLog: Send + Sync {
         true
     }
 
+    /// Returns the position of the oldest stored event, or the end of an empty log; `None` if it is unknown, which is the
+    /// default. The router then notices dropped events only at its next read. Implement it only if positions count events.
+    fn oldest(&self) -> Option<Position> {
+        None
+    }
+
     /// Returns the size of the stored events in bytes; `None` if it is unknown, which is the default.
     fn size_bytes(&self) -> Option<u64> {
         None
@@ -200,6 +206,10 @@ macro_rules! forward {
 
             fn is_filling(&self) -> bool {
                 (**self).is_filling()
+            }
+
+            fn oldest(&self) -> Option<Position> {
+                (**self).oldest()
             }
 
             fn size_bytes(&self) -> Option<u64> {

@@ -143,6 +143,10 @@ impl EventLog for MemoryLog {
         Ok(self.lock().marks.to_vec())
     }
 
+    fn oldest(&self) -> Option<Position> {
+        Some(Position::new(self.lock().events.first()))
+    }
+
     fn is_filling(&self) -> bool {
         let events = &self.lock().events;
         events.bytes() > events.max_bytes.min(self.max_unreleased) / 8

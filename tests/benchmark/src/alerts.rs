@@ -1,5 +1,6 @@
 //! Alerts of Prometheus, next to Alertmanager.
 
+pub(crate) mod critical;
 pub(crate) mod page;
 pub(crate) mod postgres;
 mod receiver;

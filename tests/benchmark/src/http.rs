@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
@@ -43,6 +44,14 @@ pub(crate) struct Server {
 impl Server {
     /// Starts a server. If `respond` returns nothing, it closes the connection.
     pub(crate) fn start(respond: impl Fn(&Message) -> Option<Response> + Clone + Send + 'static) -> Self {
+        Self::with_delay(Duration::ZERO, respond)
+    }
+
+    /// Starts a server that sends each response after a delay.
+    pub(crate) fn with_delay(
+        delay: Duration,
+        respond: impl Fn(&Message) -> Option<Response> + Clone + Send + 'static,
+    ) -> Self {
         let socket = TcpSocket::new_v4().expect("a socket; raise `ulimit -Hn`");
         // Alertmanager opens thousands of connections at once.
         let listener = socket.bind(([127, 0, 0, 1], 0).into()).and_then(|()| socket.listen(32_768)).expect("a port");
@@ -51,7 +60,7 @@ impl Server {
             let mut connections = JoinSet::new();
             loop {
                 let (stream, _) = listener.accept().await.expect("a connection; raise `ulimit -Hn`");
-                connections.spawn(Connection::new(stream).serve(respond.clone()));
+                connections.spawn(Connection::new(stream).serve(delay, respond.clone()));
             }
         });
         Self { address, task: task.abort_handle() }
@@ -83,11 +92,14 @@ impl Connection {
         Self::new(TcpStream::connect(address).await.expect("a running server"))
     }
 
-    async fn serve(mut self, respond: impl Fn(&Message) -> Option<Response>) -> Option<()> {
+    async fn serve(mut self, delay: Duration, respond: impl Fn(&Message) -> Option<Response>) -> Option<()> {
         let mut request = Message::default();
         loop {
             self.read(&mut request).await?;
             let response = respond(&request)?;
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
             self.0.write_all(&response).await.ok()?;
         }
     }

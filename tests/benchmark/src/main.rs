@@ -9,6 +9,7 @@ mod consumers;
 mod failover;
 mod floor;
 mod http;
+mod latency;
 mod logs;
 mod metrics;
 mod process;
@@ -19,13 +20,15 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 17] = [
+const PARTS: [&str; 19] = [
     "cluster",
     "logs",
     "long",
     "recovery",
     "forward",
     "metrics",
+    "latency",
+    "critical",
     "consumers",
     "same-rules",
     "rules",
@@ -66,6 +69,8 @@ async fn run(part: &str) {
         "recovery" => logs::recovery::compare().await,
         "forward" => metrics::forward::compare().await,
         "metrics" => metrics::compare().await,
+        "latency" => latency::compare().await,
+        "critical" => alerts::critical::compare().await,
         "consumers" => consumers::measure().await,
         "same-rules" => rules::same::compare().await,
         "rules" => rules::compare().await,

@@ -1,6 +1,6 @@
 //! The metrics of many KurrentDB clusters, sent to OTLP and to CloudWatch.
 
-mod cloudwatch;
+pub(crate) mod cloudwatch;
 pub(crate) mod collector;
 pub(crate) mod floor;
 pub(crate) mod forward;
@@ -76,6 +76,18 @@ async fn measure(clusters: &[Cluster], destination: Destination) {
         let missing = count(nodes - received.nodes.len());
         println!("\n**The agent fell behind, so these figures are invalid: no samples of {missing} nodes arrived.**");
     }
+}
+
+/// Returns the samples a second that reach a service with this delay.
+pub(crate) async fn rate(clusters: usize, destination: Destination, delay: Duration) -> f64 {
+    let clusters: Vec<Cluster> = (0..clusters).map(Cluster::start).collect();
+    let collector = Collector::with_delay(destination, delay);
+    let mut agent = Process::agent(free_address(), &config(&clusters, destination, &collector));
+    sleep(SETTLE).await;
+    collector.take();
+    sleep(PERIOD).await;
+    agent.assert_running();
+    collector.take().samples as f64 / PERIOD.as_secs_f64()
 }
 
 fn config(clusters: &[Cluster], destination: Destination, collector: &Collector) -> String {

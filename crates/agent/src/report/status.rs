@@ -68,6 +68,12 @@ pub(crate) fn components(snapshot: &Snapshot, store: &str) -> String {
             .map_or_else(|| integration.label().to_owned(), |(state, why)| format!("{state}: {}", escape(why)));
         let waiting = integration.issues_waiting + integration.batch_waiting;
         let _ = write!(text, "  {}: {state}; delivered {}, waiting {waiting}", integration.name, integration.delivered);
+        if let Some(delay) = integration.batch_delay {
+            let _ = write!(text, ", oldest log line or sample has waited {}", figure::span(delay));
+        }
+        if integration.lost > 0 {
+            let _ = write!(text, ", dropped up to {}", integration.lost);
+        }
         if integration.dead_letters > 0 {
             let _ = write!(text, ", dead letters {} (see `{PROGRAM} dead list`)", integration.dead_letters);
         }

@@ -9,7 +9,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
 use tidegate::http::{Call, HttpTransport, Transport};
-use tidegate::router::{Handle, Health, Integration, SINK_UNAVAILABLE, Snapshot, SourceStatus};
+use tidegate::router::{Handle, Health, Integration, Snapshot, SourceStatus, failed_integration};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
 use crate::failure::Failure;
@@ -102,10 +102,9 @@ impl Heartbeat {
             return Some("all integrations for alerts are unavailable".to_owned());
         }
         let for_people = || integrations.iter().filter(|one| one.alerts_people());
-        let mut failures = snapshot.issues.iter().filter(|issue| **issue.key.kind() == *SINK_UNAVAILABLE);
-        failures.find_map(|issue| {
-            let mut names = integrations.iter().filter(|one| one.needs_failure_report()).map(Integration::name);
-            let name = names.find(|name| issue.key.resource().part.as_ref() == Some(name))?;
+        snapshot.issues.iter().find_map(|issue| {
+            let name = failed_integration(issue)?;
+            integrations.iter().find(|one| one.name() == name && one.needs_failure_report())?;
             let is_reported = issue.acknowledgement().is_some()
                 || for_people().any(|other| is_working(other.name()) && other.select(issue).is_ok());
             (!is_working(name) && !is_reported).then(|| {

@@ -63,7 +63,7 @@ pub struct BatchLane {
     attempted_to: Position,
     lost: u64,
     flushing: bool,
-    /// Set after a whole batch failed, so that later events do not overtake it.
+    /// Set after a batch failed, so that later events do not overtake it.
     held_until: Option<DateTime<Utc>>,
 
     /// The changes of dead letters that wait to be saved. A sink can reject events faster than a store saves them.
@@ -357,7 +357,14 @@ impl BatchLane {
         self.queue.len() + self.tickets.values().map(Queue::len).sum::<usize>()
     }
 
-    /// Returns their approximate size in memory.
+    /// Returns the timestamp of the first unfinished event. Replays and dead letters do not count, because they are old anyway.
+    pub fn oldest_waiting(&self) -> Option<DateTime<Utc>> {
+        let queues = self.tickets.values().chain([&self.queue]);
+        let runs = queues.filter_map(|queue| queue.runs().find(|run| run.state.origin == Origin::Log));
+        runs.filter_map(|run| Some(run.events().iter().next()?.at())).min()
+    }
+
+    /// Returns the approximate size of the unfinished events in memory.
     pub fn waiting_bytes(&self) -> usize {
         self.bytes
     }

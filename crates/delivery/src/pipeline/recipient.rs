@@ -19,7 +19,7 @@ use super::services::shared_incident;
 use super::{Effects, Hold, HoldReason, Holds, Placement, RecipientState, Singles, as_issue, closes, is_group};
 use crate::deprecated::Standalone;
 use crate::lane::Progress;
-use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later};
+use crate::{AlertLane, Gate, Integration, failed_integration, later};
 
 /// The most values of the label `severity` that are logged for missing a route.
 const MAX_LOGGED_SEVERITIES: usize = 100;
@@ -170,8 +170,7 @@ impl<'a> Recipient<'a> {
 
     /// Returns whether an issue reports that this integration is unavailable, and the integration receives issues.
     fn is_subject_of(&self, issue: &IssueEvent) -> bool {
-        **issue.key.kind() == *SINK_UNAVAILABLE
-            && issue.key.resource().part.as_ref() == Some(self.integration.name())
+        failed_integration(issue) == Some(self.integration.name())
             && self.integration.subscription().kinds().contains(EventKind::Issue)
     }
 

@@ -3,6 +3,7 @@
 mod call_sequence;
 mod closing;
 mod commands;
+mod drops;
 mod links;
 mod results;
 mod selection;
@@ -35,7 +36,7 @@ use self::links::Links;
 pub(super) use self::sink_issue::issue_key;
 use self::state::{Done, IntegrationState, TaskResult, Wake};
 use super::effects::Effects;
-use super::issues::Latest;
+use super::issues::{Issues, Latest};
 use super::storage::{Saves, StoreFault};
 use crate::lease::LeaseWatch;
 use crate::status::IntegrationStatus;
@@ -337,9 +338,12 @@ impl Integrations {
         effects
     }
 
-    /// Opens and closes the issues of unavailable integrations, and logs a warning for expensive ones.
-    pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
+    /// Opens and closes the issues of integrations, and logs a warning for expensive ones.
+    pub(super) fn check(&mut self, issues: &Issues, now: DateTime<Utc>) -> Effects {
+        let oldest = self.stores.bulk.oldest().unwrap_or(Position::START);
         for (integration, state) in &mut self.all {
+            state.skip_dropped(oldest);
+            state.issue.restore(|| issues.find_own(issue_key(integration)), now);
             if let Some(warning) = state.series.tick(state.integration.sink().profile(), now) {
                 tracing::warn!(%integration, "{warning}");
             }
@@ -347,7 +351,7 @@ impl Integrations {
         let severity = |state| sink_issue::severity(state, self.all.values(), now);
         let severities: Vec<_> = self.all.values().map(severity).collect();
         let check = |(state, severity)| sink_issue::check(state, severity, now, self.clock_offset);
-        Effects::of_reports(self.all.values_mut().zip(severities).filter_map(check))
+        Effects::of_reports(self.all.values_mut().zip(severities).flat_map(check))
     }
 
     /// Limits the memory of the lanes. Returns the changes of dead letters and history.
@@ -432,7 +436,8 @@ impl Integrations {
     }
 
     pub(super) fn status(&self) -> Vec<IntegrationStatus> {
-        self.all.values().map(|state| state.status().shifted(self.clock_offset)).collect()
+        let now = self.stores.clock.now() + self.clock_offset;
+        self.all.values().map(|state| state.status(now).shifted(self.clock_offset)).collect()
     }
 
     /// Starts no more deliveries. Returns whether the running ones have ended.

@@ -29,7 +29,7 @@ use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
 use tidegate_event::internal::{
-    Audience, SUPPLY, Trace, as_raised, is_built_in_metric, is_permanent, saved, set_times,
+    Audience, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved, set_times,
 };
 use tidegate_event::{
     ClusterChange, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource, Sample, Signal,
@@ -353,7 +353,11 @@ impl Issues {
 
     /// Returns whether an issue about the router itself is open. `key` is without the shard.
     pub(super) fn has_own(&self, key: IssueKey) -> bool {
-        self.ledger.find(&self.own_key(key)).is_some()
+        self.find_own(key).is_some()
+    }
+
+    pub(super) fn find_own(&self, key: IssueKey) -> Option<&IssueEvent> {
+        self.ledger.find(&self.own_key(key))
     }
 
     /// Closes an issue about the router itself at once. `key` is without the shard.
@@ -462,10 +466,9 @@ impl Issues {
     }
 
     fn own_key(&self, key: IssueKey) -> IssueKey {
-        let times = saved(&key).times;
-        let mut key = self.shard.key(key, &self.ledger);
-        set_times(&mut key, times);
-        key
+        let mut own = self.shard.key(key.clone(), &self.ledger);
+        set_times(&mut own, saved(&key).times);
+        if is_replaced(&key) { as_replaced(own) } else { own }
     }
 
     /// Shows a signal and its ratios to the detectors.

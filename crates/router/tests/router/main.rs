@@ -13,6 +13,7 @@ mod dead_letters;
 mod demand;
 mod detector_inputs;
 mod digest;
+mod drops;
 mod duplicates;
 mod escalations;
 mod essentials;

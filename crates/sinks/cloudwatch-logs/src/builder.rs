@@ -13,7 +13,8 @@ use crate::{CloudWatchLogs, CloudWatchLogsConfig, Oversize};
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
 /// The largest batch in memory, in bytes: a few requests of 1 MiB.
 const BATCH_BYTES: usize = 4 * 1024 * 1024;
-const STREAMS: usize = 4;
+/// The most streams that are written at once. 300 nodes then take three round trips.
+const STREAMS: usize = 128;
 
 /// Builds a [`CloudWatchLogs`] sink in code, from a [`CloudWatchLogsConfig`]. Defaults are listed there.
 #[derive(Debug, Clone)]
@@ -48,8 +49,8 @@ impl CloudWatchLogsBuilder {
         self
     }
 
-    /// Sets the number of log streams written at the same time, 1 to 64. Default: 4. Each stream gets one request at a
-    /// time.
+    /// Sets the most log streams that are written at the same time, 1 to 128. Default: 128. Each stream gets one request at
+    /// a time.
     pub fn with_streams(mut self, streams: usize) -> Self {
         self.streams = streams;
         self
@@ -68,7 +69,7 @@ impl CloudWatchLogsBuilder {
     pub fn build(self) -> Result<CloudWatchLogs, SettingError> {
         let group = self.config.group()?;
         for (key, value, range) in
-            [("streams", self.streams, 1..=64), ("event_bytes", self.event_bytes, 1_024..=MAX_MESSAGE)]
+            [("streams", self.streams, 1..=STREAMS), ("event_bytes", self.event_bytes, 1_024..=MAX_MESSAGE)]
         {
             if !range.contains(&value) {
                 let message = format!("`{key}` is {value}; it must be {} to {}", range.start(), range.end());
@@ -81,6 +82,7 @@ impl CloudWatchLogsBuilder {
             .with_batch(MAX_EVENTS)
             .with_batch_bytes(BATCH_BYTES)
             .with_exact_rejections()
+            .with_strict_order()
             .with_update_interval(self.config.update_interval.unwrap_or(UPDATE_INTERVAL));
         Ok(CloudWatchLogs::new(profile, group, self))
     }

@@ -108,7 +108,7 @@ mod tests {
         assert!(group("/aws/orders_1.2-#", true).is_ok() && group("aws/orders", false).is_ok());
         assert_eq!(error(group("aws/orders", true)), (Invalid, "group_name"));
         let builder = || valid().builder().expect("a builder");
-        for streams in [0, 65] {
+        for streams in [0, 129] {
             assert_eq!(error(builder().with_streams(streams).build()), (Invalid, "streams"));
         }
         for bytes in [0, 1_023, 1_048_551] {

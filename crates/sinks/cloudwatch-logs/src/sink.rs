@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use async_trait::async_trait;
 use aws_sdk_cloudwatchlogs::Client;
 use chrono::{DateTime, TimeDelta, Utc};
-use futures::StreamExt;
-use tidegate_aws::{AwsConnection, AwsFailure, Outcomes, Part as _, RefusalStreak, Refusals};
+use futures::stream::{FuturesUnordered, StreamExt};
+use tidegate_aws::{AwsConnection, AwsFailure, Concurrency, Outcomes, Part as _, Quota, RefusalStreak, Refusals};
 use tidegate_base::Clock;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 use tokio::sync::OnceCell;
@@ -25,6 +25,9 @@ const TOO_LARGE: u16 = 413;
 /// The time after which a delivery starts no more requests. The lane would cancel the delivery after two minutes, and
 /// repeat all of it.
 const MAX_DELIVERY: TimeDelta = TimeDelta::minutes(1);
+/// The lowest default quotas of any region, in requests a second.
+const PUT_QUOTA: u32 = 1_500;
+const CREATE_STREAM_QUOTA: u32 = 50;
 
 /// A [`Sink`] that writes to a log group of CloudWatch Logs. See the [crate](crate).
 ///
@@ -35,11 +38,11 @@ pub struct CloudWatchLogs {
     pub(crate) group: String,
     pub(crate) settings: CloudWatchLogsBuilder,
     client: OnceCell<Client>,
-    /// Held while a stream or the group is created, so that streams do not create the same group at the same time.
-    creation: tokio::sync::Mutex<()>,
-    /// The last delivery was throttled. The next one writes to one stream at a time, so that no other requests are
-    /// running if the service throttles again.
-    throttled: AtomicBool,
+    /// How often the group was created. It is locked meanwhile, so that parallel streams create it only once.
+    group_creations: tokio::sync::Mutex<u64>,
+    concurrency: Concurrency,
+    put_quota: Quota,
+    create_stream_quota: Quota,
     streak: RefusalStreak,
     /// The most bytes of a message, lowered once the service has refused a larger one.
     message_limit: AtomicUsize,
@@ -50,8 +53,10 @@ struct Progress<'a> {
     options: Options,
     clock: &'a dyn Clock,
     deadline: DateTime<Utc>,
-    /// A request failed, so no more are started.
+    /// A request failed.
     failed: AtomicBool,
+    /// The failure concerns all streams, so no more requests are started.
+    stopped: AtomicBool,
     /// Some requests were not sent.
     unfinished: AtomicBool,
     refusals: Refusals<'a>,
@@ -84,10 +89,12 @@ impl CloudWatchLogs {
             profile,
             group,
             message_limit: AtomicUsize::new(settings.event_bytes),
+            concurrency: Concurrency::new(settings.streams),
             settings,
             client: OnceCell::new(),
-            creation: tokio::sync::Mutex::default(),
-            throttled: AtomicBool::new(false),
+            group_creations: tokio::sync::Mutex::default(),
+            put_quota: Quota::per_second(PUT_QUOTA),
+            create_stream_quota: Quota::per_second(CREATE_STREAM_QUOTA),
             streak: RefusalStreak::default(),
         }
     }
@@ -104,7 +111,11 @@ impl CloudWatchLogs {
         let mut options = progress.options;
         let mut requests = progress.pack(batch, &stream.items, options);
         while let Some(request) = requests.pop_front() {
-            match self.put(client, &stream.name, &request, progress).await {
+            let result = self.put(client, &stream.name, &request, progress).await;
+            if !matches!(result, Err(PutError::Stopped)) {
+                self.concurrency.record(result.is_ok());
+            }
+            match result {
                 Ok(rejected) => {
                     progress.refusals.accepted();
                     self.message_limit.fetch_min(options.limit, Ordering::Relaxed);
@@ -128,6 +139,7 @@ impl CloudWatchLogs {
                 }
                 Err(PutError::Failed(error)) => {
                     progress.failed.store(true, Ordering::Relaxed);
+                    progress.stopped.fetch_or(!self.can_continue_after(&error), Ordering::Relaxed);
                     // If the lane delays the failed items, it must delay the later ones too, or they would overtake.
                     let later = if error.kind().backs_off() {
                         let later =
@@ -147,6 +159,11 @@ impl CloudWatchLogs {
         }
     }
 
+    /// Returns whether fewer parallel requests may be enough to avoid an error.
+    fn can_continue_after(&self, error: &SinkError) -> bool {
+        error.kind() == SinkErrorKind::Throttled && error.retry_after().is_none() && self.concurrency.limit() > 1
+    }
+
     /// Sends a request. If the stream is missing, creates it and sends the request again.
     async fn put(
         &self,
@@ -157,6 +174,7 @@ impl CloudWatchLogs {
     ) -> Result<RejectedEvents, PutError> {
         let (mut creations, mut repeated) = (0, false);
         loop {
+            self.put_quota.wait().await;
             progress.check()?;
             let put = || {
                 let put = client.put_log_events().log_group_name(&self.group).log_stream_name(stream);
@@ -181,29 +199,35 @@ impl CloudWatchLogs {
 
     /// Creates a stream, and the log group if it is missing and may be created.
     async fn create(&self, client: &Client, stream: &str, progress: &Progress<'_>) -> Result<(), PutError> {
-        let _guard = self.creation.lock().await;
-        progress.check()?;
-        match self.create_stream(client, stream).await {
-            Err(failure) if failure.code() == Some(NOT_FOUND) => {}
-            result => return result.map_err(|failure| PutError::Failed(failure.into())),
+        let creations_before = *self.group_creations.lock().await;
+        if self.create_stream(client, stream, progress).await? {
+            return Ok(());
         }
         if !self.settings.config.create_group {
             return Err(PutError::Failed(self.group_missing()));
         }
-        progress.check()?;
-        let create = || client.create_log_group().log_group_name(&self.group).send();
-        let created = self.settings.aws.call(&CREATE_GROUP, create).await;
-        exists(created).map_err(|failure| PutError::Failed(failure.into()))?;
-        progress.check()?;
-        self.create_stream(client, stream).await.map_err(|failure| match failure.code() {
-            Some(NOT_FOUND) => self.not_available_yet(stream),
-            _ => PutError::Failed(failure.into()),
-        })
+        let mut creations = self.group_creations.lock().await;
+        if *creations == creations_before {
+            progress.check()?;
+            let create = || client.create_log_group().log_group_name(&self.group).send();
+            let created = self.settings.aws.call(&CREATE_GROUP, create).await;
+            exists(created).map_err(|failure| PutError::Failed(failure.into()))?;
+            *creations += 1;
+        }
+        drop(creations);
+        if self.create_stream(client, stream, progress).await? { Ok(()) } else { Err(self.not_available_yet(stream)) }
     }
 
-    async fn create_stream(&self, client: &Client, stream: &str) -> Result<(), AwsFailure> {
+    /// Returns `false` if the log group is missing.
+    async fn create_stream(&self, client: &Client, stream: &str, progress: &Progress<'_>) -> Result<bool, PutError> {
+        self.create_stream_quota.wait().await;
+        progress.check()?;
         let create = || client.create_log_stream().log_group_name(&self.group).log_stream_name(stream).send();
-        exists(self.settings.aws.call(&CREATE_STREAM, create).await)
+        match exists(self.settings.aws.call(&CREATE_STREAM, create).await) {
+            Ok(()) => Ok(true),
+            Err(failure) if failure.code() == Some(NOT_FOUND) => Ok(false),
+            Err(failure) => Err(PutError::Failed(failure.into())),
+        }
     }
 
     pub(crate) fn group_missing(&self) -> SinkError {
@@ -226,7 +250,7 @@ impl CloudWatchLogs {
 impl Progress<'_> {
     /// Returns an error if no more requests may be sent.
     fn check(&self) -> Result<(), PutError> {
-        let stopped = self.failed.load(Ordering::Relaxed) || self.clock.steady_time() > self.deadline;
+        let stopped = self.stopped.load(Ordering::Relaxed) || self.clock.steady_time() > self.deadline;
         if stopped { Err(PutError::Stopped) } else { Ok(()) }
     }
 
@@ -271,7 +295,7 @@ impl Sink for CloudWatchLogs {
             return Ok(Vec::new());
         }
         let client = self.client().await?;
-        let CloudWatchLogsBuilder { aws, config, streams: parallel, .. } = &self.settings;
+        let CloudWatchLogsBuilder { aws, config, .. } = &self.settings;
         let limit = self.message_limit.load(Ordering::Relaxed);
         let clock = aws.clock();
         let progress = Progress {
@@ -279,23 +303,22 @@ impl Sink for CloudWatchLogs {
             clock,
             deadline: clock.steady_time() + MAX_DELIVERY,
             failed: AtomicBool::new(false),
+            stopped: AtomicBool::new(false),
             unfinished: AtomicBool::new(false),
             refusals: self.streak.delivery(),
             outcomes: Mutex::new(Outcomes::new(batch.len())),
         };
-        let parallel = if self.throttled.load(Ordering::Relaxed) { 1 } else { *parallel };
-        let writes = streams(batch).into_iter().map(|stream| self.write(client, batch, stream, &progress));
-        futures::stream::iter(writes).buffer_unordered(parallel).collect::<()>().await;
+        let mut running = FuturesUnordered::new();
+        for stream in streams(batch) {
+            while running.len() >= self.concurrency.limit() {
+                running.next().await;
+            }
+            running.push(self.write(client, batch, stream, &progress));
+        }
+        running.collect::<()>().await;
         let Progress { failed, unfinished, refusals, outcomes, .. } = progress;
         let outcomes = outcomes.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let outcomes = outcomes.finish(refusals, failed.into_inner(), !unfinished.into_inner());
-        let is_throttled = |outcome: &Outcome| match outcome {
-            Outcome::Failed(error) => error.kind() == SinkErrorKind::Throttled,
-            _ => false,
-        };
-        let throttled = outcomes.as_ref().is_ok_and(|outcomes| outcomes.iter().any(is_throttled));
-        self.throttled.store(throttled, Ordering::Relaxed);
-        outcomes
+        outcomes.finish(refusals, failed.into_inner(), !unfinished.into_inner())
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {

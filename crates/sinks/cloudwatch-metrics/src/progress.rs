@@ -57,8 +57,9 @@ impl<'a> Progress<'a> {
         self.requests.is_empty()
     }
 
+    /// Returns the next request to send; `None` after a failure.
     pub(crate) fn next(&mut self) -> Option<Request> {
-        self.requests.pop_front()
+        self.requests.pop_front_if(|_| self.failed.is_none())
     }
 
     /// Records the result of a request.
@@ -84,7 +85,6 @@ impl<'a> Progress<'a> {
     /// Ends the delivery: further requests would fail too.
     pub(crate) fn fail(&mut self, error: SinkError) {
         self.failed = Some(error);
-        self.requests.clear();
     }
 
     /// Repeats a refused request once without the datum that CloudWatch named. If it named none, or refuses the rest

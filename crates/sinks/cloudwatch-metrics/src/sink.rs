@@ -3,7 +3,10 @@ use std::fmt;
 use async_trait::async_trait;
 use aws_sdk_cloudwatch::{Client, config};
 use chrono::TimeDelta;
-use tidegate_aws::{AwsConnection, AwsFailure, Meaning, Operation, Part as _, RefusalStreak, Service};
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use tidegate_aws::{
+    AwsConnection, AwsFailure, Concurrency, Meaning, Operation, Part as _, Quota, RefusalStreak, Service,
+};
 use tidegate_event::Event;
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Probe, Profile, Reason, Sink, SinkError};
 use tokio::sync::OnceCell;
@@ -18,6 +21,11 @@ use crate::{CloudWatchMetricsBuilder, CloudWatchMetricsConfig};
 /// The time after which a delivery starts no more requests. The lane would cancel the delivery after two minutes, and
 /// repeat all of it.
 const MAX_DELIVERY: TimeDelta = TimeDelta::seconds(30);
+
+/// The most parallel requests of a delivery. A full batch has ten, and CloudWatch accepts them in any order.
+const PARALLEL_REQUESTS: usize = 10;
+/// The default quota of `PutMetricData`, in requests a second.
+const PUT_QUOTA: u32 = 500;
 
 /// The size from which the SDK compresses a request by default.
 const COMPRESS_FROM: usize = 10_240;
@@ -40,6 +48,8 @@ pub struct CloudWatchMetrics {
     unconfirmed: UnconfirmedSamples,
     streak: RefusalStreak,
     closes: RecentCloses,
+    concurrency: Concurrency,
+    quota: Quota,
 }
 
 /// The client of the SDK. The sink compresses the requests itself, at a faster level.
@@ -56,8 +66,17 @@ impl CloudWatchMetrics {
     }
 
     pub(crate) fn new(profile: Profile, namespace: String, settings: CloudWatchMetricsBuilder) -> Self {
-        let (client, unconfirmed, streak) = (OnceCell::new(), UnconfirmedSamples::default(), RefusalStreak::default());
-        Self { profile, namespace, settings, client, unconfirmed, streak, closes: RecentCloses::default() }
+        Self {
+            profile,
+            namespace,
+            settings,
+            client: OnceCell::new(),
+            unconfirmed: UnconfirmedSamples::default(),
+            streak: RefusalStreak::default(),
+            closes: RecentCloses::default(),
+            concurrency: Concurrency::new(PARALLEL_REQUESTS),
+            quota: Quota::per_second(PUT_QUOTA),
+        }
     }
 
     fn aws(&self) -> &AwsConnection {
@@ -77,15 +96,10 @@ impl CloudWatchMetrics {
         self.client.get_or_try_init(create).await
     }
 
-    /// Sends a request, and keeps track of the samples that must not be repeated. The accepted ones are added to
-    /// `accepted`: they stay unconfirmed until the delivery ends, as the lane may cancel it.
-    async fn send(
-        &self,
-        client: &Api,
-        request: &Request,
-        batch: &[Delivery],
-        accepted: &mut Vec<DeliveryId>,
-    ) -> Result<(), AwsFailure> {
+    /// Sends a request, and returns its samples that must not be repeated. They stay unconfirmed until the delivery ends,
+    /// as the lane may cancel it.
+    async fn send(&self, client: &Api, request: &Request, batch: &[Delivery]) -> Result<Vec<DeliveryId>, AwsFailure> {
+        self.quota.wait().await;
         let on_unconfirmed = self.settings.config.on_unconfirmed.unwrap_or_default();
         let deliveries = request.places().into_iter().filter_map(|place| batch.get(place));
         let once = deliveries.filter(|delivery| match &*delivery.event {
@@ -102,12 +116,11 @@ impl CloudWatchMetrics {
             empty.mutate_request(move |request| body.put_into(request)).send()
         };
         let result = self.aws().write(&PUT, put).await;
-        match &result {
-            Ok(_) => accepted.extend(once),
-            Err(failure) if failure.error().kind().may_have_applied() => {}
-            Err(_) => self.unconfirmed.remove(&once),
+        self.concurrency.record(result.is_ok());
+        if result.as_ref().is_err_and(|failure| !failure.error().kind().may_have_applied()) {
+            self.unconfirmed.remove(&once);
         }
-        result.map(drop)
+        result.map(|_| once)
     }
 
     /// Checks that the service is available and the credentials are valid, with a request without metrics, which
@@ -167,12 +180,16 @@ impl Sink for CloudWatchMetrics {
             progress.fail(error);
         }
         let mut accepted = Vec::new();
-        while let Some(request) = progress.next() {
-            let result = self.send(client, &request, batch, &mut accepted).await;
-            progress.record(request, result);
-            if self.aws().clock().steady_time() > deadline {
-                break;
+        let mut running = FuturesUnordered::new();
+        loop {
+            while running.len() < self.concurrency.limit()
+                && self.aws().clock().steady_time() <= deadline
+                && let Some(request) = progress.next()
+            {
+                running.push(async move { (self.send(client, &request, batch).await, request) });
             }
+            let Some((result, request)) = running.next().await else { break };
+            progress.record(request, result.map(|once| accepted.extend(once)));
         }
         self.unconfirmed.remove(&accepted);
         self.finish(batch, progress)

@@ -16,8 +16,9 @@ use crate::payload::Signal;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
-/// The most events in a request. With the default of 1 MiB, a request stays below the usual limit of 4 MB.
-const BATCH: usize = 2_000;
+/// The most events of a call, and their size in memory: about five requests.
+const BATCH: usize = 10_000;
+const BATCH_BYTES: usize = 2 * 1024 * 1024;
 /// One call for logs and metrics, so that they stay in order, and one for issues.
 const CONCURRENCY: usize = 2;
 
@@ -63,6 +64,8 @@ impl OtlpConfig {
         let profile = Profile::new(format!("otlp:{}", self.host()))
             .for_log_service()
             .with_batch(BATCH)
+            .with_batch_bytes(BATCH_BYTES)
+            .with_strict_order()
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(UPDATE_INTERVAL)
             .with_separate_updates();

@@ -15,6 +15,7 @@
 
 mod config;
 mod payload;
+mod plan;
 mod prometheus;
 mod protobuf;
 mod response;

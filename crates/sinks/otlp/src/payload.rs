@@ -107,6 +107,15 @@ fn origin(delivery: &Delivery) -> (Option<&str>, Option<&str>, bool) {
     (resource.cluster.as_deref(), resource.node.as_deref(), is_alert)
 }
 
+/// Returns the cluster and the node, as far as a service can tell resources apart by them.
+pub(crate) fn service_instance<'a>(
+    delivery: &'a Delivery,
+    configured: &BTreeMap<String, String>,
+) -> [Option<&'a str>; 2] {
+    let (cluster, node, _) = origin(delivery);
+    [("service.name", cluster), (INSTANCE, node)].map(|(name, value)| value.filter(|_| !configured.contains_key(name)))
+}
+
 fn resource(out: &mut Writer<'_>, delivery: &Delivery, configured: &BTreeMap<String, String>) {
     let (cluster, node, is_alert) = origin(delivery);
     // Alerts overtake waiting log lines, and Loki refuses a line that is an hour behind the newest of its stream. So alerts

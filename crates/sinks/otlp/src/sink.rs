@@ -1,6 +1,7 @@
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io::Write as _;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -9,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use chrono::{DateTime, TimeDelta, Utc};
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use futures::StreamExt as _;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderName, StatusCode};
 use tidegate_base::{Clock as _, Secret, SystemClock};
@@ -16,11 +18,14 @@ use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 
 use crate::payload::{Signal, encode};
+use crate::plan::{Request, Sequence, sequences};
 use crate::response::{PROTOBUF, Reply, no_response, unsupported};
 
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
 /// accepted items as well.
 const CALL_TIME: TimeDelta = TimeDelta::seconds(30);
+/// The most parallel requests of a call, as in the OpenTelemetry Collector.
+const PARALLEL_REQUESTS: usize = 10;
 /// The shortest time between two warnings about partial successes.
 const WARNING_INTERVAL: TimeDelta = TimeDelta::minutes(1);
 /// The time after which a missing path is requested again.
@@ -106,11 +111,43 @@ impl OtlpSink {
             && self.accepts(signal.other()).await
             // A single denial can come from a gateway that is starting.
             && (status == StatusCode::NOT_FOUND || !self.accepts(signal).await)
+            // A parallel request may have succeeded meanwhile.
+            && *path() != PathState::Present
         {
             *path() = PathState::MissingUntil(now + PATH_INTERVAL, status);
             return unsupported(signal, status);
         }
         reply
+    }
+
+    /// Sends requests in order, and returns their outcomes. It ends early if any request of the call `has_failed`.
+    async fn send_sequence(
+        &self,
+        batch: &[Delivery],
+        mut requests: Sequence,
+        has_failed: &AtomicBool,
+        deadline: DateTime<Utc>,
+    ) -> Vec<(Vec<usize>, Outcome)> {
+        let mut outcomes = Vec::new();
+        while let Some(Request { signal, mut items }) = requests.pop_front_if(|_| !has_failed.load(Ordering::Relaxed)) {
+            let deliveries: Vec<&Delivery> = items.iter().map(|item| &batch[*item]).collect();
+            let reply = self.send(signal, &deliveries).await;
+            if matches!(reply, Reply::TooLarge(_)) && items.len() > 1 {
+                requests.push_front(Request { signal, items: items.split_off(items.len() / 2) });
+                requests.push_front(Request { signal, items });
+                continue;
+            }
+            let outcome = self.outcome(reply, items.len());
+            has_failed.fetch_or(matches!(outcome, Outcome::Failed(_)), Ordering::Relaxed);
+            // The lane sends the valid events of a rejected request again, and later ones must not overtake them.
+            let is_repeated = !matches!(outcome, Outcome::Accepted(_)) && items.len() > 1;
+            requests.retain(|later| !is_repeated || later.signal != signal);
+            outcomes.push((items, outcome));
+            if self.clock.steady_time() > deadline {
+                break;
+            }
+        }
+        outcomes
     }
 
     /// Returns whether the endpoint has the path of a signal.
@@ -158,25 +195,15 @@ impl Sink for OtlpSink {
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let has_failed = AtomicBool::new(false);
+        let deadline = self.clock.steady_time() + CALL_TIME;
+        let sequences = futures::stream::iter(sequences(batch, &self.resource_attributes));
+        let sent = sequences.map(|requests| self.send_sequence(batch, requests, &has_failed, deadline));
+        let results = sent.buffer_unordered(PARALLEL_REQUESTS).concat().await;
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        let (logs, metrics) = (0..batch.len()).partition(|index| Signal::of(&batch[*index].event) == Signal::Logs);
-        let mut requests: VecDeque<(Signal, Vec<usize>)> = [(Signal::Logs, logs), (Signal::Metrics, metrics)].into();
-        requests.retain(|(_, indices)| !indices.is_empty());
-        let start = self.clock.steady_time();
-        while let Some((signal, mut indices)) = requests.pop_front() {
-            let deliveries: Vec<&Delivery> = indices.iter().map(|index| &batch[*index]).collect();
-            let reply = self.send(signal, &deliveries).await;
-            if matches!(reply, Reply::TooLarge(_)) && indices.len() > 1 {
-                requests.push_front((signal, indices.split_off(indices.len() / 2)));
-                requests.push_front((signal, indices));
-                continue;
-            }
-            let outcome = self.outcome(reply, indices.len());
-            for index in indices {
-                outcomes[index] = outcome.clone();
-            }
-            if matches!(outcome, Outcome::Failed(_)) || self.clock.steady_time() - start > CALL_TIME {
-                break;
+        for (items, outcome) in results {
+            for item in items {
+                outcomes[item] = outcome.clone();
             }
         }
         Ok(outcomes)

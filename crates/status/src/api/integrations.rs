@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
-use tidegate_event::{EventKind, Name, Severity, time};
+use tidegate_event::{EventKind, Name, Severity, figure, time};
 use tidegate_router::{Health, Integration as Configured, IntegrationStatus, send_test};
 
 use super::optional_time;
@@ -34,6 +34,10 @@ pub(crate) struct Integration {
     pub(crate) waiting: usize,
     /// The number of logs and metrics that wait.
     pub(crate) waiting_data: usize,
+    /// How long the oldest of them has waited.
+    pub(crate) oldest_waiting_seconds: Option<i64>,
+    /// The number of logs and metrics that were dropped. An upper bound.
+    pub(crate) dropped: u64,
     /// The number of metric series in the last hour, if it receives metrics.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) series: Option<usize>,
@@ -97,6 +101,8 @@ impl Integration {
             error,
             waiting: status.issues_waiting,
             waiting_data: status.batch_waiting,
+            oldest_waiting_seconds: status.batch_delay.map(|delay| delay.num_seconds()),
+            dropped: status.lost,
             series,
             monthly_cost_usd: cost.map(|cost| (cost * 100.0).round() / 100.0),
             delivered: status.delivered,
@@ -108,6 +114,11 @@ impl Integration {
 }
 
 impl Integration {
+    /// Describes how long the oldest log line or sample has waited.
+    pub(crate) fn oldest_wait(&self) -> Option<String> {
+        self.oldest_waiting_seconds.and_then(TimeDelta::try_seconds).map(figure::span)
+    }
+
     /// Describes the events that it receives: `issues, notifications from warning`.
     pub(crate) fn receives(&self) -> String {
         let events = self.events.iter().map(|kind| format!("{kind}s")).collect::<Vec<_>>().join(", ");

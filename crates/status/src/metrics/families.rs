@@ -62,6 +62,9 @@ pub(super) fn integrations(text: &mut Text, integrations: &[IntegrationStatus]) 
     };
     text.family("tidegate_integration_waiting_bytes", Kind::Gauge, "The size of these events in memory.");
     by_name(text, |one| one.waiting_bytes as u64);
+    let help = "How long the oldest undelivered log line or sample has waited since its timestamp; 0 if none waits.";
+    text.family("tidegate_integration_oldest_waiting_seconds", Kind::Gauge, help);
+    by_name(text, |one| one.batch_delay.map_or(0, |delay| delay.num_seconds().unsigned_abs()));
     text.family("tidegate_integration_delivered_total", Kind::Counter, "Events that the service accepted.");
     by_name(text, |one| one.delivered);
     text.family("tidegate_integration_rejected_total", Kind::Counter, "Events that the service rejected.");

@@ -199,6 +199,10 @@ impl EventLog for DiskLog {
         Some(self.bytes())
     }
 
+    fn oldest(&self) -> Option<Position> {
+        Some(Position::new(self.shared.lock().view.first()))
+    }
+
     fn is_filling(&self) -> bool {
         match self.limit {
             SizeLimit::None => false,

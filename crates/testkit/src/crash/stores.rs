@@ -104,6 +104,10 @@ impl<L: EventLog> EventLog for CrashingLog<L> {
         self.log.marks().await
     }
 
+    fn oldest(&self) -> Option<Position> {
+        self.log.oldest()
+    }
+
     fn is_filling(&self) -> bool {
         self.log.is_filling()
     }

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use crate::http::{Message, Response, Server};
 
@@ -33,9 +34,13 @@ pub(crate) struct Collector {
 
 impl Collector {
     pub(crate) fn start(destination: Destination) -> Self {
+        Self::with_delay(destination, Duration::ZERO)
+    }
+
+    pub(super) fn with_delay(destination: Destination, delay: Duration) -> Self {
         let received = Arc::<Mutex<Received>>::default();
         let shared = Arc::clone(&received);
-        let server = Server::start(move |request| {
+        let server = Server::with_delay(delay, move |request| {
             let mut received = shared.lock().expect("no panic");
             received.bytes += request.body.len();
             Some((destination.receive)(request, &mut received))

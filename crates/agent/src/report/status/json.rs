@@ -62,6 +62,8 @@ fn integration(integration: &IntegrationStatus) -> Value {
         "error": problem.map(|(_, error)| error),
         "delivered": integration.delivered,
         "waiting": integration.issues_waiting + integration.batch_waiting,
+        "oldest_waiting_seconds": integration.batch_delay.map(|delay| delay.num_seconds()),
+        "dropped": integration.lost,
         "dead_letters": integration.dead_letters,
     })
 }

@@ -72,7 +72,7 @@ impl BatchLane {
         if let Some(last) = last_accepted {
             self.note_accepted(last, now);
         }
-        if !outcomes.is_answered {
+        if !outcomes.is_answered || self.profile.has_strict_order() {
             self.held_until = self.held_until.max(together);
         }
         self.queue.put_back(failed);

@@ -1,12 +1,45 @@
-//! The issue for an integration that is unavailable.
+//! The issue for an integration that is unavailable, or drops logs or metrics.
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_delivery::BatchLane;
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::internal::{TENANT_LABEL, with_source_labels};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
+use tidegate_event::internal::{TENANT_LABEL, as_replaced, with_source_labels};
+use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
 
+use super::drops::Drops;
 use super::state::IntegrationState;
 use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
+
+/// The state of the issue of one integration.
+#[derive(Default)]
+pub(super) struct SinkIssue {
+    /// The last finding; `None` before the first check.
+    reported: Option<Report>,
+    drops: Option<Drops>,
+    /// The lane's count of lost events at the last check.
+    lost: u64,
+}
+
+#[derive(Clone, PartialEq)]
+enum Report {
+    Working,
+    Dropping(Drops),
+    Unavailable(Health, Severity, Option<Drops>),
+    /// It was unavailable before a restart.
+    WasUnavailable,
+}
+
+impl SinkIssue {
+    /// Continues the `open` issue at the first check.
+    pub(super) fn restore<'a>(&mut self, open: impl FnOnce() -> Option<&'a IssueEvent>, now: DateTime<Utc>) {
+        if self.reported.is_none() {
+            let open = open();
+            self.drops = open.filter(|issue| !issue.waits_to_close()).and_then(|issue| Drops::of_issue(issue, now));
+            let other = if open.is_some() { Report::WasUnavailable } else { Report::Working };
+            self.reported = Some(self.drops.map_or(other, Report::Dropping));
+        }
+    }
+}
 
 /// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.
 pub(super) fn severity<'a>(
@@ -30,39 +63,66 @@ pub(super) fn severity<'a>(
     [Severity::Error, Severity::Critical].into_iter().find(is_received).unwrap_or(Severity::Error)
 }
 
-/// Returns the condition of the issue of an integration, if its health or the severity has changed.
+/// Returns the findings about an integration, if anything has changed.
 pub(super) fn check(
     state: &mut IntegrationState,
     severity: Severity,
     now: DateTime<Utc>,
     clock_offset: TimeDelta,
-) -> Option<(IssueKey, Condition)> {
+) -> Vec<(IssueKey, Condition)> {
+    let lost = state.batch.as_ref().map_or(0, BatchLane::lost);
+    state.issue.drops = Drops::after(state.issue.drops, lost.saturating_sub(state.issue.lost), now);
+    state.issue.lost = lost;
+    let Some(report) = assess(state, severity, now).filter(|report| state.issue.reported.as_ref() != Some(report))
+    else {
+        return Vec::new();
+    };
+    let before = state.issue.reported.replace(report.clone());
     let name = state.integration.name();
+    let key = issue_key(name);
+    let cleared = |how: &str| Condition::cleared(format!("Integration {name} {how}."));
+    match (report, before) {
+        (Report::Unavailable(health, severity, drops), before) => {
+            let mut findings = Vec::new();
+            // Alerts are at stake now, so people are notified again, even if they have acknowledged the drops.
+            if matches!(before, Some(Report::Dropping(_)))
+                && state.integration.subscription().kinds().contains(EventKind::Issue)
+            {
+                findings.push((
+                    as_replaced(key.clone()),
+                    cleared("has stopped delivering, so a new issue replaces this one"),
+                ));
+            }
+            let key = match health {
+                Health::Working => key,
+                Health::Failing { since, .. } | Health::Paused { since, .. } | Health::Stopped { since, .. } => {
+                    key.with_began_at(since + clock_offset)
+                }
+            };
+            let details = unavailable(name, &health, state.gate.is_rejecting(), drops, clock_offset);
+            findings.push((key, Condition::Met(IssueDetails { severity, ..details })));
+            findings
+        }
+        (Report::Dropping(drops), _) => {
+            vec![(key.with_began_at(drops.since + clock_offset), Condition::Met(drops.details(name)))]
+        }
+        (_, Some(Report::Dropping(drops))) => vec![(key, drops.cleared(name))],
+        _ if state.has_accepted => vec![(key, cleared("works again"))],
+        _ => vec![(key, cleared("has no current error and nothing to send"))],
+    }
+}
+
+/// Returns `None` while it is unknown whether an unavailable integration works again.
+fn assess(state: &IntegrationState, severity: Severity, now: DateTime<Utc>) -> Option<Report> {
     let health = state.gate.health();
     let is_starting = state.integration.failure().is_some()
         && matches!(health, Health::Paused { since, .. } if now < since + SECRET_DELAY);
-    let is_unavailable = state.gate.is_unavailable(now) && !is_starting;
-    let has_worked = state.has_accepted || state.is_idle();
-    let works_again = health == Health::Working && has_worked;
-    let is_reported = state.reported.as_ref().is_some_and(|reported| (&reported.0, reported.1) == (&health, severity));
-    if is_reported || !(is_unavailable || works_again) {
-        return None;
+    if state.gate.is_unavailable(now) && !is_starting {
+        return Some(Report::Unavailable(health, severity, state.issue.drops));
     }
-    let condition = if is_unavailable {
-        Condition::Met(IssueDetails { severity, ..unavailable(name, &health, state.gate.is_rejecting(), clock_offset) })
-    } else if state.has_accepted {
-        Condition::cleared(format!("Integration {name} works again."))
-    } else {
-        Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
-    };
-    let key = match health {
-        Health::Working => issue_key(name),
-        Health::Failing { since, .. } | Health::Paused { since, .. } | Health::Stopped { since, .. } => {
-            issue_key(name).with_began_at(since + clock_offset)
-        }
-    };
-    state.reported = Some((health, severity));
-    Some((key, condition))
+    let was_unavailable = matches!(state.issue.reported, Some(Report::Unavailable(..) | Report::WasUnavailable));
+    let works = health == Health::Working && (state.has_accepted || state.is_idle());
+    (works || !was_unavailable).then(|| state.issue.drops.map_or(Report::Working, Report::Dropping))
 }
 
 /// Returns the key of the issue of an unavailable integration.
@@ -70,27 +130,35 @@ pub(crate) fn issue_key(name: &Name) -> IssueKey {
     IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_part(name.clone()))
 }
 
-fn unavailable(name: &Name, health: &Health, is_rejecting: bool, clock_offset: TimeDelta) -> IssueDetails {
+fn unavailable(
+    name: &Name,
+    health: &Health,
+    is_rejecting: bool,
+    drops: Option<Drops>,
+    clock_offset: TimeDelta,
+) -> IssueDetails {
     let minute = |at: &DateTime<Utc>| (*at + clock_offset).format("%Y-%m-%d %H:%M UTC").to_string();
-    let (cause, remedy) = match health {
-        Health::Working => (format!("Integration {name} is unavailable."), "Check its service."),
+    let retry = if drops.is_some() { "tidegate tries again" } else { "tidegate keeps the events and tries again" };
+    let (mut cause, remedy) = match health {
+        Health::Working => (format!("Integration {name} is unavailable."), "Check its service.".to_owned()),
         Health::Failing { since, why } if is_rejecting => (
             format!("The service of integration {name} has rejected all events since {}: {why}.", minute(since)),
-            "Check the account and its quota. tidegate keeps the events and tries again.",
+            format!("Check the account and its quota. {retry}."),
         ),
         Health::Failing { since, why } => (
             format!("Integration {name} has failed since {}: {why}.", minute(since)),
-            "Check that the service works and can be reached from here. tidegate keeps the events and tries again.",
+            format!("Check that the service works and can be reached from here. {retry}."),
         ),
         Health::Paused { since, why } => (
             format!("Integration {name} has been paused since {}: {why}.", minute(since)),
-            "Correct its credentials or destination. tidegate keeps the events and tries again once a minute.",
+            format!("Correct its credentials or destination. {retry} once a minute."),
         ),
         Health::Stopped { since, why } => (
             format!("Integration {name} has been stopped since {}: {why}.", minute(since)),
-            "The receiver no longer accepts events. Change or remove the integration.",
+            "The receiver no longer accepts events. Change or remove the integration.".to_owned(),
         ),
     };
+    cause.extend(drops.map(|drops| format!(" {}", drops.cause())));
     let summary = format!("Integration {name} does not deliver");
     // The name has only characters that are safe in a shell.
     let remedy = format!("{remedy} To test it, run: `tidegate test {name}`");

@@ -4,12 +4,12 @@ use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{
     Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, Health, Integration, Next, READ_BYTES, Recipient,
     RecipientState, Replayed, Retention, SeriesCount, Ticket, Unsaved,
 };
-use tidegate_event::{IssueKey, Name, Severity};
+use tidegate_event::{IssueKey, Name};
 use tidegate_sink::{Delivery, Probe, SinkError};
 use tidegate_store::{BatchChunk, Change, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use super::call_sequence::{CallSequence, Sent};
 use super::links::Links;
 use super::results::Results;
+use super::sink_issue::SinkIssue;
 use super::tenant_text::remove_commands;
 use crate::engine::effects::Effects;
 use crate::engine::storage::{MAX_WAIT, Saves, Store, StoreFault};
@@ -89,8 +90,7 @@ pub(super) struct IntegrationState {
     pub(super) results: Results,
     pub(super) series: SeriesCount,
     last_health: Discriminant<Health>,
-    /// Its health at the last finding about it.
-    pub(super) reported: Option<(Health, Severity)>,
+    pub(super) issue: SinkIssue,
 }
 
 impl IntegrationState {
@@ -126,7 +126,7 @@ impl IntegrationState {
             results: Results::default(),
             series: SeriesCount::default(),
             last_health: discriminant(&Health::Working),
-            reported: None,
+            issue: SinkIssue::default(),
         }
     }
 
@@ -295,6 +295,16 @@ impl IntegrationState {
         }));
     }
 
+    /// Skips the events before the `oldest` one in the bulk log. A lane with a full buffer does not read, and would not notice
+    /// that they are lost.
+    pub(super) fn skip_dropped(&mut self, oldest: Position) {
+        let Some(batch) = self.batch.as_mut().filter(|_| self.reading.is_none()) else { return };
+        // The first event has the position 1.
+        let lost = oldest.number().saturating_sub(batch.position().number().max(1));
+        batch.advance(oldest, lost);
+        log_loss(self.integration.name(), lost);
+    }
+
     /// Asks an integration that was unavailable and has nothing to send whether it works again. Returns when to do so.
     pub(super) fn probe(&mut self, tasks: &mut Tasks, now: DateTime<Utc>) -> Wake {
         let at = self.gate.probe_at().filter(|_| !self.is_probing && self.is_idle())?;
@@ -368,10 +378,7 @@ impl IntegrationState {
                     batch.offer_batch(first, events, now);
                 }
                 batch.advance(chunk.next, chunk.lost);
-                if chunk.lost > 0 {
-                    tracing::error!(integration = %name, lost = chunk.lost,
-                        "log records or samples were lost before they were delivered");
-                }
+                log_loss(name, chunk.lost);
                 self.read_fault = None;
             }
             Err(error) => {
@@ -420,7 +427,7 @@ impl IntegrationState {
         is_cleared: impl Fn(&IssueKey) -> bool,
         now: DateTime<Utc>,
     ) -> Option<String> {
-        let status = self.status();
+        let status = self.status(now);
         let dropped = status.rejected + status.lost + status.given_up;
         let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_undelivered_lines(end) {
             "has events that still wait"
@@ -437,7 +444,8 @@ impl IntegrationState {
         Some(format!("the integration `{}` {problem}{cause}", status.name))
     }
 
-    pub(super) fn status(&self) -> IntegrationStatus {
+    /// `now` is on the machine's clock, like the timestamps of events.
+    pub(super) fn status(&self, now: DateTime<Utc>) -> IntegrationStatus {
         let alerts = &self.alerts;
         let batch = self.batch.as_ref();
         let results = &self.results;
@@ -447,6 +455,7 @@ impl IntegrationState {
             issues_waiting: alerts.waiting(),
             escalations: self.pipeline.escalations(),
             batch_waiting: batch.map_or(0, BatchLane::waiting),
+            batch_delay: batch.and_then(BatchLane::oldest_waiting).map(|at| (now - at).max(TimeDelta::zero())),
             waiting_bytes: alerts.waiting_bytes() + batch.map_or(0, BatchLane::waiting_bytes),
             series: self.series.get(),
             delivered: results.delivered,
@@ -477,6 +486,12 @@ impl IntegrationState {
                 tracing::error!(%integration, why, "the receiver no longer accepts events; change the configuration");
             }
         }
+    }
+}
+
+fn log_loss(integration: &Name, lost: u64) {
+    if lost > 0 {
+        tracing::error!(%integration, lost, "log records or samples were lost before they were delivered");
     }
 }
 

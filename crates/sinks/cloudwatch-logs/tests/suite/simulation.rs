@@ -1,6 +1,7 @@
 //! Log lines through a router, in simulated time, to a service that fails.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,7 +11,7 @@ use tidegate_base::{Clock, Random};
 use tidegate_event::LogRecord;
 use tidegate_harness::extent::seeds;
 use tidegate_router::Health;
-use tidegate_sink::{Outcome, Sink};
+use tidegate_sink::{Delivery, Outcome, Sink};
 use tidegate_sink_cloudwatch_logs::CloudWatchLogs;
 use tidegate_testkit::model::LogsService;
 use tidegate_testkit::sample;
@@ -180,4 +181,54 @@ async fn long_deliveries_end_after_a_minute() {
     let accepted = outcomes.iter().filter(|outcome| is_accepted(outcome)).count();
     let untouched = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Untouched)).count();
     assert_eq!((accepted, untouched), (7, 3), "{:?}", outcomes[0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_line_overtakes_a_failed_request_of_its_stream() {
+    let mut random = Random::seeded(1);
+    let simulation = start(move |_, _| if random.below(4) == 0 { Reply::Unavailable } else { Reply::Normal });
+    publish(&simulation, LINES, &[]).await;
+    assert_once_in_order(&stored(&simulation.finish().await.0), LINES, 1);
+}
+
+/// Returns one line for each of 300 nodes.
+fn fleet(clock: SimulatedClock) -> Vec<Delivery> {
+    (0..300).map(|number| sample::delivery(LogRecord::new(node(number), "line", clock.now()))).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_fleet_takes_few_round_trips_although_some_requests_are_throttled() {
+    let clock = SimulatedClock(Instant::now());
+    let requests = AtomicUsize::new(1);
+    let client = MockClient::new(move |_| {
+        let is_throttled = requests.fetch_add(1, Ordering::Relaxed).is_multiple_of(100);
+        Some(if is_throttled { LogsService::throttled(None) } else { response(200, "{}") })
+    });
+    let connection = connection(clock).with_http_client(client.with_delay(Duration::from_secs(1)));
+    let sink = sink_for(connection.build().expect("a connection"));
+    for round_trips in [9, 4] {
+        let start = Instant::now();
+        let outcomes = sink.deliver(&fleet(clock)).await.expect("outcomes");
+        assert_eq!(outcomes.iter().filter(|outcome| is_accepted(outcome)).count(), 297);
+        assert!(start.elapsed().as_secs() <= round_trips, "{:?}", start.elapsed());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_streams_are_created_in_parallel_within_the_quota() {
+    let clock = SimulatedClock(Instant::now());
+    let mock = LogsService::new(KEY, SECRET).with_clock(clock).with_group(GROUP);
+    let (sender, creations) = std::sync::mpsc::channel();
+    let client = MockClient::new(move |request| {
+        if !is_put(request) {
+            sender.send(clock.0.elapsed()).expect("a receiver");
+        }
+        Reply::Normal.respond(&mock, request)
+    });
+    let connection = connection(clock).with_http_client(client.with_delay(Duration::from_millis(100)));
+    let outcomes = sink_for(connection.build().expect("a connection")).deliver(&fleet(clock)).await.expect("outcomes");
+    assert!(outcomes.iter().all(is_accepted));
+    let times: Vec<Duration> = creations.try_iter().collect();
+    assert!(times.windows(51).all(|window| window[50] >= window[0] + Duration::from_secs(1)), "{times:?}");
+    assert!(times[299] < Duration::from_secs(10), "{times:?}");
 }

@@ -169,3 +169,14 @@ async fn pauses_without_loss_while_the_service_refuses_everything() {
         assert_eq!((stored(&mock).len(), dead_letters), (300, 0), "{datum:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_requests_of_a_batch_run_in_parallel() {
+    let simulation = start(|_| Reply::Normal);
+    let node = |number| Resource::new().with_node(format!("n{number}"));
+    let sample = |number| Sample::new("load", node(number), 1.0, "1", simulation.clock.now()).expect("finite");
+    simulation.handle.publish((0..7_000).map(sample)).await.expect("published");
+    let (mock, calls, _) = simulation.finish().await;
+    let round_trips: Vec<usize> = calls.chunk_by(|one, next| one.at == next.at).map(<[_]>::len).collect();
+    assert_eq!((round_trips, mock.series().len()), (vec![1, 2, 4], 7_000));
+}

@@ -2,6 +2,7 @@
 
 mod cases;
 mod mock;
+mod parallel;
 
 use tidegate_base::Secret;
 use tidegate_sink_otlp::{OtlpConfig, OtlpSink};
