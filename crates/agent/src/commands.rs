@@ -40,10 +40,10 @@ use tracing::Level;
 use crate::args::Command;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::logging;
 use crate::program::PROGRAM;
 use crate::run::session;
 use crate::run::stop::Stop;
+use crate::{hint, logging};
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
 fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
@@ -83,7 +83,12 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
     let is_agent = matches!(command, Command::Run(_) | Command::Demo | Command::Simulate(_));
     let result = match logging::start(&errors, &command) {
         Err(message) => Err(Failure::Variable(message)),
-        Ok(()) => dispatch(command, &context).await,
+        Ok(()) => {
+            if let Some(hint) = hint::of(&command) {
+                errors.print(logging::report(Level::WARN, hint));
+            }
+            dispatch(command, &context).await
+        }
     };
     screen.set_status(None);
     let code = result.as_ref().map_or_else(Failure::code, |_| ExitCode::SUCCESS);

@@ -21,6 +21,7 @@ mod args;
 mod commands;
 mod context;
 mod failure;
+mod hint;
 mod limits;
 mod logging;
 mod measure;

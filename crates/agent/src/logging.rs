@@ -1,6 +1,7 @@
 //! Log messages on standard error.
 
 mod json;
+mod notes;
 
 use std::io::{self, Write};
 use std::sync::OnceLock;
@@ -44,7 +45,7 @@ const ISSUES: &str = "tidegate_router::issue_log";
 
 /// Prints log messages on `screen`. They have no colours, which could be confused with those of quoted text.
 ///
-/// Only `tidegate run` logs issues and supports JSON.
+/// Only `tidegate run` logs issues and supports JSON. Other commands print only [notes], unless the log level is set.
 ///
 /// # Errors
 /// If an environment variable is invalid.
@@ -64,17 +65,19 @@ pub(crate) fn start(screen: &Screen, command: &Command) -> Result<(), String> {
         _ if !text.is_empty() => targets,
         // The warnings about the simulated faults would look like faults of the demo.
         Command::Demo => targets.with_default(Level::ERROR),
+        _ if run.is_none() => notes::targets(),
         _ if with_issues => targets.with_target(ISSUES, Level::INFO),
         _ => targets,
     };
     let subscriber = tracing_subscriber::registry().with(targets);
-    let screen = screen.clone();
+    let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen: screen.clone() });
     // This fails only if the program has installed its own subscriber, which then receives the messages.
     let _ = match format {
-        LogFormat::Text => {
-            subscriber.with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen })).try_init()
+        LogFormat::Text if run.is_none() && text.is_empty() => {
+            subscriber.with(lines.event_format(notes::Note)).try_init()
         }
-        LogFormat::Json => subscriber.with(json::Lines { screen }).try_init(),
+        LogFormat::Text => subscriber.with(lines).try_init(),
+        LogFormat::Json => subscriber.with(json::Lines { screen: screen.clone() }).try_init(),
     };
     Ok(())
 }

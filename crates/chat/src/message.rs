@@ -1,6 +1,6 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{WorstState, saved};
+use tidegate_event::internal::{WorstState, acknowledge_command, saved};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -16,6 +16,7 @@ const MAX_LINKS: usize = 3;
 const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
 const REMEDY: &str = "What to do";
+const ACKNOWLEDGE: &str = "To stop the escalation";
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
 const RESERVE: usize = 400;
 
@@ -192,7 +193,11 @@ impl Message {
             message.is_recovered = true;
             message.color = GREEN;
         }
+        // The command comes last, but a long cause must leave room for it.
+        let command = acknowledge_command(issue).map(|command| format.remedy(&format!("`{command}`"), format.text));
+        message.add_text(ACKNOWLEDGE, command.unwrap_or_default());
         message.add_texts(issue, format);
+        message.texts.sort_by_key(|part| part.title == ACKNOWLEDGE);
         message
     }
 
@@ -315,11 +320,11 @@ impl Part {
 
     /// Splits the text into plain text and code, for a [`Format`] without escaping.
     ///
-    /// Only the remedy has code. After 20 spans of code, the rest is plain text with its backticks.
+    /// Only the remedy and the command that acknowledges have code. After 20 spans of code, the rest is plain text with its backticks.
     pub fn spans(&self) -> Vec<text::Span<'_>> {
         let mut spans = Vec::new();
         let mut end = 0;
-        if self.title == REMEDY {
+        if [REMEDY, ACKNOWLEDGE].contains(&self.title) {
             let mut count = 0;
             for span in text::spans(&self.text) {
                 count += usize::from(span.is_code);

@@ -199,6 +199,8 @@ pub(crate) struct Transient {
     pub(crate) notice: Option<Notice>,
     /// The address of the page of the episode.
     pub(crate) url: Option<Name>,
+    /// The command that acknowledges the episode, for a chat without a button or a link.
+    pub(crate) acknowledge_command: Option<Name>,
     /// The nodes that an issue of a whole cluster is about.
     pub(crate) nodes: Option<Arc<[Name]>>,
     /// The event that a plain one stands for.

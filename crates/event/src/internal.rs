@@ -100,6 +100,16 @@ pub fn as_replaced(mut key: IssueKey) -> IssueKey {
     key
 }
 
+/// Returns the command that a chat message offers to stop the escalation.
+pub fn acknowledge_command(issue: &IssueEvent) -> Option<&str> {
+    issue.key.transient().acknowledge_command.as_deref()
+}
+
+/// Sets or removes the [`acknowledge_command`].
+pub fn set_acknowledge_command(issue: &mut IssueEvent, command: Option<Name>) {
+    issue.key.transient_mut().acknowledge_command = command;
+}
+
 /// Returns whether a key is from [`as_replaced`].
 pub fn is_replaced(key: &IssueKey) -> bool {
     key.transient().is_replaced

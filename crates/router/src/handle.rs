@@ -131,6 +131,7 @@ pub struct Handle {
     /// The error of the state, while it is down.
     pub(crate) outage: watch::Sender<Option<String>>,
     pub(crate) started: Arc<AtomicBool>,
+    pub(crate) has_notifications: Arc<AtomicBool>,
     /// Only the router keeps the stores open.
     pub(crate) state: Weak<dyn StateStore>,
     pub(crate) bulk: Weak<dyn EventLog>,

@@ -64,6 +64,7 @@ pub struct RouterBuilder {
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
+    pub(crate) acknowledge_command: Option<String>,
     pub(crate) acknowledgement_timeout: Option<Duration>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
@@ -101,6 +102,7 @@ impl Default for RouterBuilder {
             inhibit_rules: Vec::new(),
             guide: None,
             external_url: None,
+            acknowledge_command: None,
             acknowledgement_timeout: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
@@ -244,6 +246,13 @@ impl RouterBuilder {
     /// It is not stored, so it also applies to the next events of issues that were open before the start.
     pub fn with_guide(mut self, guide: Guide) -> Self {
         self.guide = Some(guide);
+        self
+    }
+
+    /// Sets a command that acknowledges the episode in its last argument, such as `tidegate ack`. A chat message shows it if
+    /// the issue will escalate, and the message has neither a button nor a link to the status page. Default: none.
+    pub fn with_acknowledge_command(mut self, command: impl Into<String>) -> Self {
+        self.acknowledge_command = Some(command.into());
         self
     }
 
@@ -409,6 +418,7 @@ impl RouterBuilder {
             stop,
             outage,
             started,
+            has_notifications: Arc::default(),
             state,
             bulk,
             readings,

@@ -3,7 +3,7 @@ mod text;
 use std::collections::HashSet;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
-use tidegate_event::internal::{WorstState, saved, set_problem};
+use tidegate_event::internal::{WorstState, saved, set_acknowledge_command, set_problem};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
@@ -121,6 +121,8 @@ impl Templates {
         set_problem(&mut rendered, problem);
         if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
+            // The template decides which instructions the reader gets.
+            set_acknowledge_command(&mut rendered, None);
         }
         rendered
     }

@@ -39,7 +39,7 @@ visit("the past outage has charts, log lines and commands, and all pages are acc
   await page.getByText("This is a demo.").waitFor();
   await page.getByRole("img", { name: /^The last 30 days\..*outage for/ }).waitFor();
   const problems = await inspect(page, demo, "demo-home");
-  await page.getByRole("link", { name: /orders accepts no writes/ }).click();
+  await page.getByRole("link", { name: "Last incident" }).click();
   await page.getByRole("img", { name: /^working nodes: lowest 0 nodes, highest 3/ }).waitFor();
   await page.locator(".log").getByText("NO QUORUM EMERGED").waitFor();
   await page.locator(".remedy code").first().waitFor();

@@ -1,6 +1,7 @@
 //! `tidegate ack`, and how `explain` and `status` show its effect.
 
 use crate::common::site::Site;
+use crate::common::slack::{APP_TOKEN, Slack};
 use crate::common::{Ended, assert_contains, wait_until};
 
 const CONFIG: &str = "state_dir = \"state\"\n\n[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n\
@@ -61,4 +62,35 @@ async fn status_shows_the_kind_and_ack_needs_no_login_name() {
     let status = site.succeed(&["status"]);
     assert_contains(&(done.stderr + &status), &["  memory-usage: Memory on node ", "  Acknowledged by user "]);
     agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
+    let buttons = format!("app_token = '{APP_TOKEN}'");
+    for (pager, chat, has_command) in [
+        ("", "", true),
+        ("", "group_by = ['alertname']\ngroup_wait = '0s'", true),
+        ("min_severity = 'critical'", "", false),
+        ("", &*buttons, false),
+        (
+            "",
+            "[status]\nlisten = '127.0.0.1:0'\nexternal_url = 'https://t.example'\ntoken = 'a-long-s3cret-for-the-page'",
+            false,
+        ),
+    ] {
+        let (site, slack) = (Site::new(""), Slack::start().await);
+        site.write("tidegate.toml", format!("{CONFIG}{pager}{}", slack.integration("chat", chat)));
+        let agent = site.start();
+        let message =
+            || slack.service.all().iter().map(|one| one.body().to_string()).find(|text| text.contains("Memory"));
+        wait_until("a message", || message().is_some()).await;
+        let text = message().expect("a message");
+        let episode = text.split_once("`tidegate ack ").and_then(|(_, rest)| rest.split('`').next());
+        assert_eq!(episode.is_some(), has_command, "{pager}{chat}: {text}");
+        if let Some(episode) = episode {
+            assert_contains(&site.succeed(&["ack", episode, "--by", "anna"]), &["Memory", "Acknowledged by anna"]);
+            wait_until("an edit", || message().is_some_and(|text| !text.contains("tidegate ack"))).await;
+        }
+        agent.stop().await;
+    }
 }

@@ -34,17 +34,21 @@ async fn shows_a_past_outage_and_an_open_alert_and_leaves_nothing_behind() {
     assert!(address.starts_with("127.0.0.1:") && !address.ends_with(":2115"), "{address}");
 
     let home = http::get(address, "/").await.body;
-    assert_contains(&home, &["This is a demo", "orders-1:2113", "<h1>2 open issues</h1>", "without an outage"]);
+    assert_contains(&home, &["This is a demo", "orders-1:2113", "<h1>2 open issues</h1>", "</b> uptime"]);
+    assert_contains(
+        &http::get(address, "/integrations").await.body,
+        &["Who gets which alert", "team-lead after 30 min"],
+    );
     let closed = http::get(address, "/?view=closed").await.body;
     assert_contains(&closed, &["Fatal error on node orders-2:2113", "Fatal error on node orders-3:2113"]);
-    assert_eq!(home.matches(">Closed <time").count(), 1, "the outage stands for the faults of its nodes: {home}");
-    let outage = http::get(address, issue_after(&home, "Recent incidents")).await.body;
+    let outage = http::get(address, issue_after(&home, "</figure>")).await.body;
     assert_contains(
         &outage,
         &["orders accepts no writes", "working nodes", "Input/output error", "NO QUORUM", "<code>"],
     );
     assert!(!outage.contains("@mt"), "a log line was not parsed: {outage}");
     let cluster_page = http::get(address, "/clusters/orders").await.body;
+    assert_eq!(cluster_page.matches(">Closed <time").count(), 1, "the outage stands for the faults of its nodes");
     assert!([&home, &outage, &cluster_page].iter().all(|page| !page.contains("127.0.0.1")), "{outage}{cluster_page}");
     let restarts: Vec<_> = cluster_page.split("<h3>").skip(1).map(|node| node.contains("marker-restart")).collect();
     assert_eq!(restarts, [false, true, true], "each node marks only its own restarts");

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
-use crate::common::{Process, assert_contains, run, tidegate, wait_until};
+use crate::common::{Ended, Process, assert_contains, run, tidegate, wait_until};
 
 const CONSOLE: &str = "[[integration]]\nname = 'print'\nsink = 'console'\n";
 
@@ -68,4 +68,29 @@ async fn probe_does_not_call_an_error_status_ok() {
     let output = site.succeed(&["check", "--probe"]);
     let line = output.lines().find(|line| line.contains("501 Not"));
     assert!(line.is_some_and(|line| line.starts_with("  not checked")), "{output}");
+}
+
+#[test]
+fn a_surprising_command_line_gets_one_hint() {
+    let site = with_nodes("https://db.invalid:2113", "");
+    let command = |line: &str| {
+        let mut command = tidegate(&line.split(' ').collect::<Vec<_>>());
+        command.current_dir(site.path(""));
+        command
+    };
+    for (line, ending) in [
+        ("status tidegate.toml", Some("tidegate status --config tidegate.toml")),
+        ("status disk", None),
+        ("route origin=tidegate alertname=cluster-consensus", Some("add severity=error")),
+        ("route alertname=cluster-unavailable", Some("add origin=tidegate severity=critical")),
+        ("route origin=tidegate alertname=cluster-consensus severity=error", None),
+        ("route alertname=NodeDown", None),
+    ] {
+        let stderr = Ended::of(&mut command(line)).stderr;
+        let hints: Vec<&str> = stderr.lines().filter(|line| line.starts_with("note: ")).collect();
+        assert_eq!(hints.len(), ending.iter().len(), "{line}: {stderr}");
+        assert!(ending.is_none_or(|ending| hints[0].ends_with(ending)), "{line}: {stderr}");
+    }
+    let mut agent = Process::of(command("run --state-dir other").spawn().expect("started"));
+    assert_contains(&agent.read_log_until("Ctrl-C"), &["note: tidegate.toml is ignored", "set `state_dir` in it"]);
 }

@@ -1,16 +1,12 @@
 //! `tidegate init`, `status`, `schema` and `completions`.
 
-use std::fs::{self, File};
-use std::io::{Read, Write};
+use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
-use rustix::fs::{Mode, OFlags};
-use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
-use rustix::termios::{LocalModes, tcgetattr};
-
 use crate::common::site::Site;
 use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
+use crate::terminal::run_at_terminal;
 
 const SINKS: [&str; 9] = [
     "slack=C0123456789",
@@ -66,32 +62,8 @@ fn the_first_file_is_valid_and_never_replaces_another() {
     assert!(invalid.code == Some(2) && !site.path("other.toml").exists(), "{invalid:?}");
 }
 
-/// Runs `init` at a terminal, and types each answer after its question. `stderr` has all that the terminal showed.
 fn answer(file: &str, dialogue: &[(&str, &str)]) -> Ended {
-    let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).expect("a terminal");
-    grantpt(&terminal).expect("granted");
-    unlockpt(&terminal).expect("unlocked");
-    let name = ptsname(&terminal, Vec::new()).expect("a name");
-    let open = || rustix::fs::open(&*name, OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC, Mode::empty());
-    let child = tidegate(&["init", file]).stdin(open().expect("open")).stderr(open().expect("open")).spawn();
-    let mut terminal = File::from(terminal);
-    let mut shown = Vec::new();
-    for (question, answer) in dialogue {
-        let start = shown.len();
-        while !shown[start..].ends_with(b"\n> ") {
-            let mut byte = [0];
-            terminal.read_exact(&mut byte).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&shown)));
-            shown.extend(byte);
-        }
-        assert_contains(&String::from_utf8_lossy(&shown[start..]), &[question]);
-        terminal.write_all(answer.as_bytes()).expect("typed");
-    }
-    // Reading fails once the program has closed the terminal.
-    let _ = terminal.read_to_end(&mut shown);
-    let output = child.expect("started").wait_with_output().expect("ended");
-    assert!(tcgetattr(&terminal).expect("modes").local_modes.contains(LocalModes::ECHO | LocalModes::ISIG));
-    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
-    Ended { code: output.status.code(), stdout: text(output.stdout), stderr: text(shown) }
+    run_at_terminal(tidegate(&["init", file]), dialogue)
 }
 
 #[test]
@@ -125,6 +97,8 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
             ("Slack channel", "not a channel\n"),
             ("Slack channel", "C0123456789\n"),
             ("Bot token", "\n"),
+            ("Acknowledge button", "yes\n"),
+            ("App-level token", "xapp-1-s3cret\n"),
             ("Send alerts", "opsgenie\n"),
             ("API key", "xoxb-1\n"),
             ("warning: ", "\n"),
@@ -135,9 +109,18 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
     let text = fs::read_to_string(&file).expect("written");
     assert_contains(
         &text,
-        &["\n[status]", "\nexpected_nodes = 5\n", "\ncredentials = ", "\nphysical_cores = 4\n", "\nphysical_memory = "],
+        &[
+            "\n[status]",
+            "\napp_token = ",
+            "\nexpected_nodes = 5\n",
+            "\ncredentials = ",
+            "\nphysical_cores = 4\n",
+            "\nphysical_memory = ",
+        ],
     );
-    for (name, secret) in [("kurrentdb-password", "$HIDDEN_WORD"), ("pagerduty-key", KEY)] {
+    for (name, secret) in
+        [("kurrentdb-password", "$HIDDEN_WORD"), ("pagerduty-key", KEY), ("slack-app-token", "xapp-1-s3cret")]
+    {
         assert_eq!(fs::read_to_string(site.path(name)).expect(name), secret);
         assert_eq!(fs::metadata(site.path(name)).expect(name).permissions().mode() & 0o777, 0o600);
         assert!(!format!("{ended:?}{text}").contains(secret), "{ended:?}");
@@ -225,4 +208,26 @@ fn one_address_finds_the_other_nodes() {
     let file = site.path("first.toml").display().to_string();
     assert_eq!(run(&["init", &file, "--node", "http://127.0.0.1:2113"]).code, Some(0));
     assert_contains(&fs::read_to_string(&file).expect("written"), &["\ndiscover = true\n"]);
+}
+
+#[test]
+fn the_directory_can_be_moved() {
+    let certificate = rcgen::generate_simple_self_signed(["ca".to_owned()]).expect("a certificate").cert.pem();
+    for (directory, file, ca_file) in [
+        ("trial", "tidegate.toml", "./tls/ca.crt"),
+        ("trial", "tidegate.toml", "../ca.crt"),
+        (".", "trial/tidegate.toml", "trial/tls/ca.crt"),
+        (".", "trial/tidegate.toml", "ca.crt"),
+    ] {
+        let site = Site::new("");
+        site.write("trial/tls/ca.crt", &certificate);
+        site.write("ca.crt", &certificate);
+        let mut init =
+            tidegate(&["init", file, "--node", "https://db.invalid:2113", "--user", "ops", "--ca-file", ca_file]);
+        assert_eq!(Ended::of(init.current_dir(site.path(directory))).code, Some(0));
+        site.write("trial/kurrentdb-password", "s3cret");
+        fs::rename(site.path("trial"), site.path("moved")).expect("renamed");
+        let checked = run(&["check", &site.path("moved/tidegate.toml").display().to_string()]);
+        assert_eq!(checked.code, Some(0), "{ca_file}: {checked:?}");
+    }
 }

@@ -46,6 +46,8 @@ mod slack;
 mod status;
 mod stored;
 mod teams;
+mod terminal;
 mod test_messages;
 mod tls;
+mod tutorial;
 mod unusable;

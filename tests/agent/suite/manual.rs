@@ -1,118 +1,19 @@
-//! The manual: the commands of its first page, its list of commands, and its links.
+//! The manual: its list of commands, and its links.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use serde_json::Value;
 use tidegate_harness::manual::{check_generated, pages, table};
-use tidegate_testkit::kurrentdb::Cluster;
-use tidegate_testkit::model::PagerDutyService;
-use tidegate_testkit::server::Server;
 
-use crate::common::services::ROUTING_KEY;
-use crate::common::slack::{CHANNEL, Slack, TOKEN};
-use crate::common::{Ended, Process, assert_contains, run, tidegate, wait_until};
+use crate::common::{Ended, assert_contains, run, tidegate};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-const START: &str = include_str!("../../../docs/start.md");
 const OPENAPI: &str = include_str!("../../../crates/status/assets/openapi.json");
-const PASSWORD: &str = "s3cret";
 
 /// Returns the code blocks of a page that have this language.
 pub(crate) fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
     page.split("\n```").filter_map(move |block| block.strip_prefix(language)?.strip_prefix('\n'))
-}
-
-/// Runs a command of `install`, with the secret for its file as the input.
-fn save_secret(line: &str, folder: &Path) {
-    let secrets = [("kurrentdb-password", PASSWORD), ("slack-token", TOKEN), ("pagerduty-key", ROUTING_KEY)];
-    let (_, secret) = secrets.iter().find(|(file, _)| line.ends_with(file)).expect("a known file");
-    let mut child =
-        Command::new("sh").args(["-c", line]).current_dir(folder).stdin(Stdio::piped()).spawn().expect("started");
-    writeln!(child.stdin.take().expect("piped"), "{secret}").expect("written");
-    assert!(child.wait().expect("ended").success(), "{line}");
-}
-
-/// Checks the body that the command for the database user pipes to `curl`. The simulated cluster cannot create users.
-fn check_new_user(line: &str, folder: &Path) {
-    let (command, _) = line.split_once("| curl ").expect("a request");
-    let output = Command::new("sh").args(["-c", command]).current_dir(folder).output().expect("started");
-    let user: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    assert_eq!(user, json!({ "loginName": "tidegate", "fullName": "tidegate", "password": PASSWORD, "groups": [] }));
-}
-
-/// Returns the lines of a configuration, without comments.
-fn settings(config: &str) -> Vec<&str> {
-    let lines = config.lines().filter_map(|line| line.split('#').next());
-    lines.map(str::trim).filter(|line| !line.is_empty()).collect()
-}
-
-/// Runs `init`, compares its file with that of the page, and points it at the mocks.
-fn init(args: &[&str], folder: &Path, replacements: &[(&str, String)]) {
-    let ended = Ended::of(tidegate(args).current_dir(folder));
-    assert_eq!(ended.code, Some(0), "{ended:?}");
-    let file = folder.join("tidegate.toml");
-    let mut config = fs::read_to_string(&file).expect("written");
-    assert_eq!(settings(&config), settings(blocks(START, "toml").next().expect("a file")));
-    for &(sample, ref own) in replacements {
-        assert_contains(&config, &[sample]);
-        config = config.replace(sample, own);
-    }
-    fs::write(file, config).expect("written");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn commands_of_start_lead_to_a_monitored_cluster() {
-    let cluster = Cluster::builder().with_credentials("tidegate", PASSWORD).build();
-    let nodes = cluster.serve().await.expect("free ports");
-    let (slack, pager) = (Slack::start().await, PagerDutyService::new(ROUTING_KEY));
-    let service = pager.clone();
-    let pager_server = Server::start(move |request| service.answer(request)).await;
-
-    let replacements = [
-        (r#"["https://node1:2113", "https://node2:2113", "https://node3:2113"]"#, format!("{:?}", nodes.urls())),
-        ("# ca_file", "ca_file".to_owned()),
-        (":2115", ":0".to_owned()),
-        ("C0123456789", CHANNEL.to_owned()),
-        ("sink = \"slack\"", format!("sink = \"slack\"\nendpoint = \"{}\"", slack.server.url())),
-        ("sink = \"pagerduty\"", format!("sink = \"pagerduty\"\nendpoint = \"{}\"", pager_server.url())),
-    ];
-    let folder = TempDir::new().expect("created");
-    fs::write(folder.path().join("ca.crt"), nodes.ca_pem()).expect("written");
-
-    let mut output = String::new();
-    let mut agent = None;
-    let joined = START.replace("\\\n", "").replace("--severity critical", "--severity critical --for 1s");
-    for line in blocks(&joined, "sh").flat_map(str::lines) {
-        let words: Vec<&str> = line.split_whitespace().take_while(|word| *word != "#").collect();
-        match words.as_slice() {
-            // Only the flags are checked here; `health` has its own tests.
-            ["tidegate", "health", ..] => assert_eq!(Ended::of(tidegate(&words[1..]).arg("--help")).code, Some(0)),
-            ["tidegate", "init", ..] => init(&words[1..], folder.path(), &replacements),
-            ["install", ..] => save_secret(line, folder.path()),
-            ["printf", ..] => check_new_user(line, folder.path()),
-            ["tidegate", "run"] => {
-                let child = tidegate(&["run"]).current_dir(folder.path()).spawn().expect("started");
-                agent.insert(Process::of(child)).read_log_until("Press Ctrl-C to stop.");
-                let status = || Ended::of(tidegate(&["status"]).current_dir(folder.path())).stdout;
-                wait_until("the first data", || !status().contains("no data yet")).await;
-            }
-            ["tidegate", args @ ..] => {
-                let Ended { code, stdout, stderr } = Ended::of(tidegate(args).current_dir(folder.path()));
-                assert_eq!(code, Some(0), "{line}: {stdout}{stderr}");
-                output += &stdout;
-            }
-            _ => panic!("the test cannot run {line}"),
-        }
-    }
-    assert_contains(&output, &["escalate_after 15 min", "Open issues: 0", "kurrentdb: working"]);
-    let messages = format!("{:?}", slack.service.all());
-    assert_contains(&messages, &["cluster-unavailable"]);
-    let incidents = pager.alerts();
-    assert!(incidents.len() > 1 && incidents.iter().all(|incident| !incident.is_open()), "{incidents:?}");
 }
 
 /// Returns the commands that a help text lists.

@@ -5,6 +5,7 @@ mod clock;
 use std::future::{pending, ready};
 use std::time::Duration;
 
+use tidegate::config::Config;
 use tidegate::detect::{NodeFatal, ScavengeFailed};
 use tidegate::event::{EventKind, Severity};
 use tidegate::router::{Integration, RouteSettings, Router, RouterBuilder, Subscription};
@@ -23,13 +24,17 @@ use crate::run::stop::Stop;
 const BANNER: &str = "This is a demo. The cluster, the chat and the pager are simulated, so you can try everything.";
 /// The time after which an alert that nobody acknowledges reaches the team lead.
 const ESCALATE_AFTER: Duration = Duration::from_mins(30);
+/// The source that would monitor the simulated cluster. It only determines the alerts in the table of recipients.
+const SOURCE: &str =
+    "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = 'https://orders-1:2113'\ndiscover = true\n";
 
 /// Runs until a signal arrives.
 pub(crate) async fn run(context: &Context) -> Result<String, Failure> {
     let screen = &context.screen;
     let mut stop = Stop::listen()?;
     let mut plan = Configuration::from_flags(&RunArgs::default(), &context.registry)?.plan;
-    let page = Page::new(&plan, BANNER);
+    let config = Config::parse("demo.toml", SOURCE).map_err(|error| Failure::failed(&error))?;
+    let page = Page::new(&plan, BANNER).with_catalog(config.catalog(&context.registry));
     let clock = DemoClock::starting_ago(Scenario::DEMO_PAST);
     let cluster = Cluster::builder().with_demo().with_clock(clock.clone()).build();
     let cluster = cluster.map_err(|error| Failure::failed(&error))?;

@@ -325,8 +325,12 @@ pub(crate) async fn build(
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
-    let mut router =
-        plan.into_router().with_complete_configuration().with_detector(tests.detector()).with_steady_issues(is_steady);
+    let mut router = plan
+        .into_router()
+        .with_complete_configuration()
+        .with_detector(tests.detector())
+        .with_steady_issues(is_steady)
+        .with_acknowledge_command(format!("{PROGRAM} ack"));
     if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);
     }

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use tidegate::config::Plan;
 use tidegate::detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate::router::RouterBuilder;
+use tidegate::router::routing::Catalog;
 use tidegate::status::{Status, StatusPage};
 
 use crate::failure::Failure;
@@ -22,6 +23,11 @@ impl Page {
     /// Creates a page with the tokens of `plan`. `banner` says what is simulated.
     pub(crate) fn new(plan: &Plan, banner: &'static str) -> Self {
         Self { settings: status_page(plan).with_banner(banner), reserved: plan.status().map(|address| address.port()) }
+    }
+
+    /// Shows who gets each of these alerts.
+    pub(crate) fn with_catalog(self, catalog: Catalog) -> Self {
+        Self { settings: self.settings.with_catalog(catalog.into()), ..self }
     }
 }
 

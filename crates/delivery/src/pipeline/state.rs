@@ -157,6 +157,11 @@ impl RecipientState {
         self.escalations.times()
     }
 
+    /// Returns whether it will receive an issue unless someone acknowledges that.
+    pub fn awaits_escalation(&self, issue: &IssueKey) -> bool {
+        self.escalations.get(issue).is_some_and(|wait| !matches!(wait, Wait::Suspended(_)))
+    }
+
     /// Closes the groups, because the integration is removed or has another destination. Nobody receives these events.
     pub fn close_groups(&mut self, random: &mut Random, now: DateTime<Utc>) -> Effects {
         close_abandoned(std::mem::take(&mut self.groups).into_all(), random, now)

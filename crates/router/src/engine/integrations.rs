@@ -96,7 +96,11 @@ impl Integrations {
             essentials: Essentials::default(),
             pipeline: Pipeline::new(rules, ledger, parts.random.fork()).with_saved(&mut groups),
             stores,
-            links: Links { guide: parts.guide.take(), external_url: parts.external_url.take() },
+            links: Links {
+                guide: parts.guide.take(),
+                external_url: parts.external_url.take(),
+                acknowledge_command: parts.acknowledge_command.take(),
+            },
             tasks: JoinSet::new(),
             sink_runtime: parts.sink_runtime.clone(),
             lease: parts.lease.clone(),
@@ -274,9 +278,10 @@ impl Integrations {
             return (effects, None);
         }
         // New tasks start in the entered runtime.
-        let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
+        let sink_runtime = self.sink_runtime.clone();
+        let _entered = sink_runtime.as_ref().map(runtime::Handle::enter);
+        let mut wake = self.send_alerts(saves, now);
         let tasks = &mut self.tasks;
-        let mut wake = None;
         for (name, state) in &mut self.all {
             // The calls before a removal or another destination must not overlap with new ones.
             if self.former_calls.contains_key(name) {
@@ -286,7 +291,6 @@ impl Integrations {
                 wake = sooner(wake, state.send_closes(tasks, &self.links, now));
                 continue;
             }
-            wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
             wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
             state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
@@ -296,6 +300,31 @@ impl Integrations {
         }
         self.all.values_mut().for_each(|state| state.sent_batches.clear());
         (effects, wake)
+    }
+
+    /// Starts the calls with issues and notifications. Returns when more is due.
+    fn send_alerts(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
+        let mut calls = Vec::new();
+        let mut wake = None;
+        for (name, state) in &mut self.all {
+            if !self.former_calls.contains_key(name) && !state.is_suspended {
+                let next = state.take_alerts(saves, now, |ticket, batch| calls.push((name.clone(), ticket, batch)));
+                wake = sooner(wake, next);
+            }
+        }
+        let is_awaited = |issue: &IssueEvent| self.all.values().any(|step| step.pipeline.awaits_escalation(&issue.key));
+        for (name, ticket, mut batch) in calls {
+            let Some(state) = self.all.get(&name) else { continue };
+            self.links.add_command(&mut batch, &state.integration, |issue| {
+                if is_group(&issue.key) {
+                    state.pipeline.members(issue.episode).any(is_awaited)
+                } else {
+                    is_awaited(issue)
+                }
+            });
+            state.deliver_alerts(&mut self.tasks, ticket, self.links.add_to(batch));
+        }
+        wake
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.

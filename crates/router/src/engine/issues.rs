@@ -17,6 +17,7 @@ mod shard;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -50,7 +51,7 @@ pub(super) use self::shard::plain;
 use super::effects::Effects;
 use super::history::Deleted;
 use crate::demand::Demand;
-use crate::{Alert, AlertStatus, OWN_KINDS, Readings, RouterBuilder};
+use crate::{Alert, AlertStatus, Handle, OWN_KINDS, Readings, RouterBuilder};
 
 pub(super) struct Issues {
     clock: Arc<dyn Clock>,
@@ -69,6 +70,7 @@ pub(super) struct Issues {
     alerts: Alerts,
     refusal_issue: RefusalIssue,
     notifications: Notifications,
+    has_notifications: Arc<AtomicBool>,
     catalog: Catalog,
     /// The resources that are measured, although no source may name them.
     measured: Vec<Resource>,
@@ -89,7 +91,7 @@ impl Issues {
     /// Restores the issues. It takes the detectors from `parts`, and the notifications from `saved`.
     pub(super) async fn load(
         parts: &mut RouterBuilder,
-        detected: Arc<BTreeSet<Name>>,
+        handle: &Handle,
         saved: &mut SavedEvents,
         deleted: &Deleted,
     ) -> Result<Self, RouterError> {
@@ -124,6 +126,7 @@ impl Issues {
         }
         let coverage =
             CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)).with_overrides(&parts.detectors);
+        handle.has_notifications.store(saved.notifications.next_number() > 0, Ordering::Relaxed);
         Ok(Self {
             clock: Arc::clone(&parts.clock),
             shard: Shard::new(parts.shard.as_deref(), &ledger),
@@ -133,13 +136,14 @@ impl Issues {
             progress,
             blind_spots: BlindSpots::default(),
             coverage,
-            detected,
+            detected: Arc::clone(&handle.detected),
             findings: Vec::new(),
             ratios: Ratios::standard(),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),
             notifications: std::mem::take(&mut saved.notifications),
+            has_notifications: Arc::clone(&handle.has_notifications),
             catalog,
             measured: std::mem::take(&mut parts.measured),
             acknowledgement_timeout: parts.acknowledgement_timeout,
@@ -281,6 +285,7 @@ impl Issues {
 
     /// Remembers a new notification. Returns the changes, and the hash of the oldest one if that is forgotten.
     pub(super) fn take_notification(&mut self, notification: &Notification) -> (Vec<Change>, Option<u128>) {
+        self.has_notifications.store(true, Ordering::Relaxed);
         self.notifications.add(notification)
     }
 

@@ -37,7 +37,7 @@ impl Engine {
         let (additions, changes) =
             additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
         let history = History::load(&mut parts, &mut saved).await?;
-        let issues = Issues::load(&mut parts, Arc::clone(&handle.detected), &mut saved, history.deleted()).await?;
+        let issues = Issues::load(&mut parts, &handle, &mut saved, history.deleted()).await?;
         let (integrations, deletions) =
             Integrations::restore(&mut parts, stores.clone(), &saved.events, issues.ledger(), issues.shard()).await?;
         let mutes = Mutes::load(&*stores.state, parts.mute_windows).await;

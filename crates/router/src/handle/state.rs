@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tidegate_delivery::OpenDeliveries;
 use tidegate_delivery::routing::{Catalog, Routing, Table};
@@ -69,6 +70,12 @@ impl Handle {
     #[doc(hidden)]
     pub fn rule_names(&self) -> &BTreeSet<Name> {
         &self.rules
+    }
+
+    /// Returns whether the state has any notification.
+    #[doc(hidden)]
+    pub fn has_notifications(&self) -> bool {
+        self.has_notifications.load(Ordering::Relaxed)
     }
 
     /// Returns the delivery states of the open issues, by integration.

@@ -22,7 +22,7 @@ pub(super) struct Layout {
     /// The authenticated name of the visitor. Without it, forms have a field for the name.
     pub(super) user: Option<String>,
     /// The pages that are not in the menu.
-    hidden: [Option<&'static str>; 3],
+    hidden: [Option<&'static str>; 4],
     now: DateTime<Utc>,
 }
 
@@ -50,6 +50,7 @@ impl Layout {
             user: visitor::name(),
             hidden: [
                 monitor.handle.rule_names().is_empty().then_some("Rules"),
+                (!monitor.handle.has_notifications()).then_some("Notifications"),
                 monitor.peers.is_none().then_some("Agents"),
                 monitor.manual.is_none().then_some("Manual"),
             ],

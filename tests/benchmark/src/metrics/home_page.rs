@@ -32,7 +32,7 @@ pub(crate) async fn measure() {
             let before = agent.usage().cpu;
             let page = Connection::open(address).await.get(path).await;
             total += agent.usage().cpu.saturating_sub(before);
-            assert!(String::from_utf8_lossy(&page).contains("without an outage"), "{path} has no strip");
+            assert!(String::from_utf8_lossy(&page).contains("</b> uptime"), "{path} has no strip");
         }
         row(&[&format!("`{path}`"), &format!("{} ms", (total / REQUESTS).as_millis())]);
     }

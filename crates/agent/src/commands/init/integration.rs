@@ -52,6 +52,10 @@ impl Integration {
         Some(Self { service: JIRA_NAMES[0].to_owned(), setup, ..Self::find(JIRA_SINK, registry)? })
     }
 
+    pub(super) fn is_slack(&self) -> bool {
+        self.sink == "slack"
+    }
+
     pub(super) fn is_pager(&self) -> bool {
         matches!(self.sink.as_str(), "pagerduty" | "opsgenie")
     }

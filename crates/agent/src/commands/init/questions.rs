@@ -7,7 +7,7 @@ use tidegate::config::Registry;
 use tidegate::sinks::console::escape;
 
 use super::integration::{Integration, sink_names};
-use super::settings::{PASSWORD_FILE, Settings};
+use super::settings::{APP_TOKEN_FILE, PASSWORD_FILE, Settings, path_in};
 use crate::prompt;
 
 /// Asks for all settings.
@@ -35,6 +35,14 @@ fn nodes(answer: &str) -> Vec<String> {
     answer.split([',', ' ']).filter(|node| !node.is_empty()).map(str::to_owned).collect()
 }
 
+fn is_yes(answer: &str) -> Result<bool, String> {
+    match answer.to_ascii_lowercase().as_str() {
+        "y" | "yes" => Ok(true),
+        "n" | "no" => Ok(false),
+        _ => Err(format!("{answer:?} is neither yes nor no")),
+    }
+}
+
 struct Dialogue<'a> {
     settings: &'a mut Settings,
     registry: &'a Registry,
@@ -51,9 +59,7 @@ impl Dialogue<'_> {
         if !self.settings.nodes.iter().all(|node| node.starts_with("http://")) {
             let question = "CA certificate file for the nodes (leave empty to use the system's CAs)";
             self.ask(question, |settings, answer| {
-                // The configuration file may be in another folder.
-                let path = std::path::absolute(expand_home(answer)?).map_err(|error| error.to_string())?;
-                settings.ca_file = Some(path.display().to_string());
+                settings.ca_file = Some(path_in(&settings.file, &expand_home(answer)?)?);
                 Ok(())
             })?;
         }
@@ -73,11 +79,7 @@ impl Dialogue<'_> {
         let question = "Memory of each node's machine or container, such as 16GiB (empty: unknown)";
         self.ask_text(question, |settings| &mut settings.memory)?;
         self.ask("Also monitor this machine? (yes or no; empty: no)", |settings, answer| {
-            settings.host = match answer.to_ascii_lowercase().as_str() {
-                "y" | "yes" => true,
-                "n" | "no" => false,
-                _ => return Err(format!("{answer:?} is neither yes nor no")),
-            };
+            settings.host = is_yes(answer)?;
             Ok(())
         })
     }
@@ -105,7 +107,25 @@ impl Dialogue<'_> {
         if let Some((secret, file)) = secret.zip(self.settings.secret_file(number)) {
             self.ask_secret(secret.question, &file)?;
         }
+        if self.settings.integrations.iter().position(Integration::is_slack) == Some(number) {
+            self.ask_about_buttons()?;
+        }
         Ok(true)
+    }
+
+    fn ask_about_buttons(&mut self) -> io::Result<()> {
+        let question = "Add an Acknowledge button to the messages? It needs an app-level token (yes or no; empty: no)";
+        self.ask(question, |settings, answer| {
+            settings.has_slack_buttons = is_yes(answer)?;
+            Ok(())
+        })?;
+        if self.settings.has_slack_buttons {
+            self.ask_secret(
+                "App-level token with the scope connections:write, which starts with xapp-",
+                APP_TOKEN_FILE,
+            )?;
+        }
+        Ok(())
     }
 
     fn ask_text(&mut self, question: &str, field: fn(&mut Settings) -> &mut Option<String>) -> io::Result<()> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tidegate::base::Secret;
@@ -18,6 +18,9 @@ pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
 
 /// The file with the password of the database user.
 pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
+
+/// The file with the token for the buttons in Slack.
+pub(super) const APP_TOKEN_FILE: &str = "slack-app-token";
 
 /// Enough for a gossip round in which a node does not respond.
 const STATE_TIMEOUT: Duration = Duration::from_secs(7);
@@ -58,6 +61,7 @@ pub(super) struct Settings {
     pub(super) cores: Option<u32>,
     pub(super) memory: Option<String>,
     pub(super) integrations: Vec<Integration>,
+    pub(super) has_slack_buttons: bool,
     /// The secrets to write, by the name of their file.
     pub(super) secrets: BTreeMap<String, String>,
 }
@@ -67,9 +71,7 @@ impl Settings {
     pub(super) fn new(args: InitArgs, registry: &Registry) -> Result<Self, String> {
         let InitArgs { file, nodes, host, cluster, user, ca_file, expected_nodes: size, cores, memory, integrations } =
             args;
-        // The configuration file may be in another folder.
-        let ca_file = ca_file.map(std::path::absolute).transpose().map_err(|error| error.to_string())?;
-        let ca_file = ca_file.map(|path| path.display().to_string());
+        let ca_file = ca_file.map(|path| path_in(&file, path.as_ref())).transpose()?;
         let integrations = integrations.iter().map(|text| Integration::parse(text, registry));
         let integrations = integrations.collect::<Result<_, _>>()?;
         Ok(Self { file, nodes, host, cluster, user, ca_file, size, cores, memory, integrations, ..Self::default() })
@@ -123,7 +125,12 @@ impl Settings {
     /// Returns the names of the files with secrets that the configuration refers to.
     pub(super) fn secret_files(&self) -> BTreeSet<String> {
         let password = self.user.as_ref().map(|_| PASSWORD_FILE.to_owned());
-        (0..self.integrations.len()).filter_map(|number| self.secret_file(number)).chain(password).collect()
+        let app_token = self.has_slack_buttons.then(|| APP_TOKEN_FILE.to_owned());
+        (0..self.integrations.len())
+            .filter_map(|number| self.secret_file(number))
+            .chain(password)
+            .chain(app_token)
+            .collect()
     }
 
     /// Returns the name of the file with the secret of an integration.
@@ -167,8 +174,13 @@ impl Settings {
         for (number, integration) in self.integrations.iter().enumerate() {
             let Integration { service, sink, setup, destination, .. } = integration;
             let name = self.name(service, number);
-            let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
-            let keys = setup.keys_for_answer(destination, quote, &secret);
+            let value = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
+            let mut keys = setup.keys_for_answer(destination, quote, &value);
+            if integration.is_slack() {
+                let token = secret(APP_TOKEN_FILE, "xapp-1");
+                let example = format!("{token}    # adds the Acknowledge button");
+                keys += &optional("app_token", self.has_slack_buttons.then_some(token), &example);
+            }
             let routes = self.routes(integration);
             let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}{routes}\n");
         }
@@ -205,6 +217,22 @@ impl Settings {
         ]
         .concat()
     }
+}
+
+/// Returns `path` as the configuration `file` names it. It is relative inside that file's directory, which can then be moved.
+pub(super) fn path_in(file: &Path, path: &Path) -> Result<String, String> {
+    let absolute = |path| std::path::absolute(path).map_err(|error| error.to_string());
+    let (directory, path) = (absolute(file)?.with_file_name("").canonicalize().ok(), absolute(path)?);
+    // Links below the directory stay, because a renewal may point them at another file.
+    let base = path.ancestors().find(|base| directory.is_some() && base.canonicalize().ok() == directory);
+    let inside = base.and_then(|base| path.strip_prefix(base).ok()).filter(|rest| rest.iter().all(|part| part != ".."));
+    if let Some(relative) = inside {
+        return Ok(relative.display().to_string());
+    }
+    // A path with `..` may lead through the directory, and so break when that is moved.
+    let parent = path.ancestors().find(|ancestor| ancestor.ends_with(".."));
+    let direct = parent.and_then(|parent| Some(parent.canonicalize().ok()?.join(path.strip_prefix(parent).ok()?)));
+    Ok(direct.as_ref().unwrap_or(&path).display().to_string())
 }
 
 /// Returns the line of a key, or a comment with an example.

@@ -201,7 +201,7 @@ impl IntegrationState {
         }
     }
 
-    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, mut batch: Vec<Delivery>) {
+    pub(super) fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, mut batch: Vec<Delivery>) {
         if self.integration.subscription().tenant().is_some() {
             batch.iter_mut().for_each(remove_commands);
         }
@@ -226,14 +226,19 @@ impl IntegrationState {
         self.spawn_call(tasks, async move { TaskResult::Lines(CallSequence::send(&sink, batches).await) });
     }
 
-    /// Sends issues and notifications. Returns when more is due.
-    pub(super) fn send_alerts(&mut self, tasks: &mut Tasks, links: &Links, saves: Saves, now: DateTime<Utc>) -> Wake {
+    /// Passes the issues and notifications that are due to `send`. Returns when more is due.
+    pub(super) fn take_alerts(
+        &mut self,
+        saves: Saves,
+        now: DateTime<Utc>,
+        mut send: impl FnMut(Ticket, Vec<Delivery>),
+    ) -> Wake {
         let unsaved = if self.saved_with > saves.durable { Unsaved::Wait } else { saves.unsaved };
         self.alerts.send_pages_unsaved(unsaved != Unsaved::Wait && self.integration.is_in_shard());
         self.alerts.set_maybe_durable(saves.maybe_durable);
         loop {
             match self.alerts.next(&mut self.gate, saves.durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
+                Next::Deliver(ticket, batch) => send(ticket, batch),
                 Next::Wait(wake) => return wake,
             }
         }

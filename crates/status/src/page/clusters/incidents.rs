@@ -32,6 +32,14 @@ impl Incidents {
         self.0.get(cluster)?.iter().map(|issue| issue.at).max()
     }
 
+    /// Returns the incident of a cluster that closed last. An outage stands for the faults of its nodes.
+    pub(super) fn last(&self, cluster: &str) -> Option<Arc<IssueEvent>> {
+        let all = self.0.get(cluster)?;
+        let last = all.iter().max_by_key(|issue| issue.at)?;
+        let outage = all.iter().filter(|outage| is_part_of(last, outage)).max_by_key(|outage| outage.at);
+        Some(Arc::clone(outage.unwrap_or(last)))
+    }
+
     /// Returns the latest incidents of a cluster, newest first. Outages have priority, and stand for the faults of their nodes.
     pub(super) fn of(&self, cluster: &str) -> Vec<Arc<IssueEvent>> {
         let mut all: Vec<_> = self.0.get(cluster).into_iter().flatten().collect();

@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use askama::Template;
-use tidegate_detect::kinds::charts::WRITES;
-use tidegate_event::{EpisodeId, IssueEvent, Resource};
+use tidegate_detect::internal::Impact;
+use tidegate_event::IssueEvent;
+use tidegate_health::Problem;
 use tidegate_health::internal::Reader;
 
 use super::{Incidents, Mark, ROW_NODES, Strip, name_of, row_nodes, verdict_class};
 use crate::api::clusters::{Details, State};
 use crate::monitor::Monitor;
 use crate::page::Layout;
-use crate::page::chart::{Axis, Chart};
 use crate::response::Refusal;
 
 const CARDS: usize = 6;
@@ -28,9 +28,9 @@ pub(in crate::page) struct Overview {
 
 struct Card {
     details: Details,
-    writes: Option<Chart>,
     strip: Option<Strip>,
-    incidents: Vec<Arc<IssueEvent>>,
+    /// The last closed incident.
+    incident: Option<Arc<IssueEvent>>,
 }
 
 impl Overview {
@@ -48,13 +48,10 @@ impl Overview {
         let (total, with_issues) = (all.len(), all.iter().filter(|(_, parts)| parts.severity().is_some()).count());
         let mut cards = Vec::new();
         for (name, parts) in all.into_iter().take(CARDS) {
-            let writes = monitor.handle.readings().course(&Resource::new().with_cluster(name.clone()), WRITES);
-            let writes = writes
-                .map(|writes| Chart::new("writes".to_owned(), &writes, &Axis::last_hour([&writes], now, Vec::new())));
             let pending = monitor.pending_issues(Some(name.clone())).await?;
-            let incidents = incidents.of(&name);
+            let incident = incidents.last(&name);
             let details = reader.details(Some(name), parts, pending);
-            cards.push(Card { writes, strip: Strip::new(&details.figures.uptime, now), incidents, details });
+            cards.push(Card { strip: Strip::new(&details.figures.uptime, now), incident, details });
         }
         cards.sort_by_key(|Card { details, .. }| {
             (details.verdict.state != State::Problem, details.verdict.state == State::Healthy)
@@ -63,14 +60,31 @@ impl Overview {
     }
 }
 
-/// Returns the most severe issue that is neither muted nor recovered, with its summary.
-fn worst_issue(details: &Details) -> Option<(EpisodeId, &str)> {
-    let current = details.problems.iter().filter(|problem| !problem.muted && !problem.recovered);
-    let issues = current.filter_map(|problem| Some((problem, problem.episode?)));
-    issues.rev().max_by_key(|(problem, _)| problem.severity).map(|(problem, episode)| (episode, &*problem.summary))
-}
+impl Card {
+    /// Returns the state in a word or two. The effect on clients matters more than a severity.
+    fn badge(&self) -> &'static str {
+        match (self.details.cluster.impact, self.details.verdict.state) {
+            (Some(Impact::NoWrites), _) => "down",
+            (Some(Impact::SeveralLeaders), _) => "several leaders",
+            (Some(Impact::NoReadableLeader), _) => "may be down",
+            (Some(Impact::Unreachable), _) => "unreachable",
+            (_, State::Unknown) => "unknown",
+            (_, State::Healthy | State::Problem) => verdict_class(&self.details),
+        }
+    }
 
-/// Returns the problems that the verdict counts, but the list of issues lacks.
-fn pending(details: &Details) -> Vec<&str> {
-    details.problems.iter().filter(|problem| problem.pending).map(|problem| &*problem.summary).collect()
+    /// Returns the most severe open or pending issue that has not recovered.
+    fn worst_issue(&self) -> Option<&Problem> {
+        let current = self.details.problems.iter().filter(|issue| !issue.recovered);
+        current.min_by_key(|issue| (Reverse(issue.severity), issue.muted, issue.pending))
+    }
+
+    /// Returns the line for a cluster without such an issue.
+    fn note(&self) -> &str {
+        if self.details.verdict.state == State::Healthy {
+            "Nothing needs attention"
+        } else {
+            &self.details.verdict.text
+        }
+    }
 }

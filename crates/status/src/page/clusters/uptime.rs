@@ -1,4 +1,4 @@
-//! The strip with the last 30 days of a cluster, and the share of that time without an outage.
+//! The strip with the last 30 days of a cluster, and its uptime.
 
 use askama::Template;
 use chrono::{DateTime, Days, NaiveDate, NaiveTime, TimeDelta, Utc};
@@ -17,8 +17,8 @@ const WORKING: f64 = 2.0;
 pub(super) struct Strip {
     /// Oldest first.
     days: Vec<Day>,
-    /// The share without an outage; `None` if the cluster was never readable.
-    share: Option<String>,
+    /// The share of the monitored time in which the cluster was reachable and had no outage.
+    share: String,
     /// The total of the outages, and of the unreachable time.
     outage: Option<String>,
     unreachable: Option<String>,
@@ -46,7 +46,7 @@ impl Strip {
         let is_complete = TimeDelta::days(i64::from(DailyUptime::DAYS) - 2).as_seconds_f64() <= monitored;
         Some(Self {
             days: dates.map(day).collect(),
-            share: share(monitored - unreachable, outage),
+            share: share(monitored, outage + unreachable),
             outage: span(outage),
             unreachable: span(unreachable),
             monitored: span(monitored).filter(|_| !is_complete),
@@ -84,19 +84,22 @@ impl Day {
             top -= height;
             parts.extend((height > 0.0).then_some((class, top, height)));
         }
-        let outage = span(day.outage_seconds).map_or("no outage".to_owned(), |time| format!("outage for {time}"));
-        let unreachable = span(day.unreachable_seconds).map(|time| format!(", unreachable for {time}"));
-        let monitored = span(day.monitored_seconds).map(|time| format!(", monitored for {time}"));
-        let description =
-            format!("{date}: {outage}{}{}", unreachable.unwrap_or_default(), monitored.unwrap_or_default());
+        let times = [
+            ("outage", day.outage_seconds),
+            ("unreachable", day.unreachable_seconds),
+            ("monitored", day.monitored_seconds.max(1.0)),
+        ];
+        let times: Vec<_> =
+            times.iter().filter_map(|(name, seconds)| Some(format!("{name} for {}", span(*seconds)?))).collect();
+        let description = format!("{date}: {}", times.join(", "));
         Self { description, parts }
     }
 }
 
-/// Formats the share of `readable` seconds without an outage. It is rounded down, so that no outage becomes 100 %.
-fn share(readable: f64, outage: f64) -> Option<String> {
-    let percent = ((readable - outage).max(0.0) / readable * 10_000.0).floor() / 100.0;
-    (readable >= 1.0).then(|| format!("{percent} %"))
+/// Formats the uptime. It is rounded down, so that no interruption becomes 100 %.
+fn share(monitored: f64, down: f64) -> String {
+    let percent = ((monitored - down).max(0.0) / monitored * 10_000.0).floor() / 100.0;
+    format!("{percent} %")
 }
 
 /// Formats a time; `None` below a second.
@@ -125,24 +128,24 @@ mod tests {
     #[test]
     fn short_outage_is_visible_and_never_a_hundred_percent() {
         let strip = Strip::new(&[day(1, [86_400.0, 2.0, 0.0]), day(0, [43_200.0, 0.0, 0.0])], noon()).expect("data");
-        assert_eq!(strip.share.as_deref(), Some("99.99 %"));
+        assert_eq!(strip.share, "99.99 %");
         assert_eq!(strip.days[28].parts, [("working", 8.0, 16.0), ("outage", 0.0, 8.0)]);
         assert_eq!(strip.days[29].parts, [("working", 0.0, 24.0)]);
         assert_eq!(strip.description(), "The last 30 days. 2026-11-23: outage for 2 s, monitored for 1 d.");
     }
 
     #[test]
-    fn time_without_data_and_unreachable_time_are_not_in_the_share() {
+    fn unreachable_time_counts_as_down_and_time_without_data_does_not_count() {
         let strip = Strip::new(&[day(29, [43_200.0, 3_600.0, 7_200.0])], noon()).expect("data");
-        assert_eq!((strip.share.as_deref(), strip.monitored.as_deref()), (Some("90 %"), Some("12 h")));
+        assert_eq!((&*strip.share, strip.monitored.as_deref()), ("75 %", Some("12 h")));
         assert_eq!(strip.days[0].parts, [("working", 16.0, 8.0), ("unreachable", 8.0, 8.0), ("outage", 0.0, 8.0)]);
         assert!(strip.days[1..].iter().all(|day| day.parts.is_empty() && day.description.ends_with("no data")));
     }
 
     #[test]
-    fn cluster_that_was_never_readable_has_no_share() {
+    fn cluster_that_was_never_readable_has_no_uptime() {
         let strip = Strip::new(&[day(1, [86_400.0, 0.0, 86_400.0])], noon()).expect("data");
-        assert_eq!((strip.share, &*strip.days[28].parts), (None, &[("unreachable", 0.0, 24.0)][..]));
+        assert_eq!((&*strip.share, &*strip.days[28].parts), ("0 %", &[("unreachable", 0.0, 24.0)][..]));
         assert!(Strip::new(&[], noon()).is_none());
     }
 }

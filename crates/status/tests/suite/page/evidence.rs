@@ -118,7 +118,7 @@ async fn home_page_starts_with_the_cluster_that_has_a_problem() {
         Signal::from(Sample::new("tidegate.disk_usage", node, 0.1, "1", now()).expect("finite"))
     };
     site.handle.publish((0..20).map(quiet).chain(memory(0, 93.0))).await.expect("the router runs");
-    let page = site.wait_for_text("/", "Cluster orders has 1 problem.").await;
+    let page = site.wait_for_text("/", "class=\"verdict\">warning<").await;
     assert!(page.split_once("</section>").is_some_and(|(cards, _)| cards.contains("is 93.0 % used")), "{page}");
     assert!(page.find("cluster-orders") < page.find("cluster-a0") && page.contains("Show all 21 clusters"), "{page}");
 }

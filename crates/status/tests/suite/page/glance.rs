@@ -42,15 +42,18 @@ fn memory(cluster: &str, node: &str, age: i64, percent: f64) -> [Signal; 2] {
 
 #[tokio::test]
 async fn headline_states_the_impact() {
-    for (views, headline, state) in [
-        (&ALONE[..], "Cluster orders accepts no writes.", "problem"),
-        (&["LDF", "DLF", "LLF"], "Cluster orders has more than one leader.", "problem"),
-        (&["LDD", "", ""], "Cluster orders may accept no writes.", "problem"),
-        (&["FDD"], "Cluster orders may accept no writes.", "problem"),
-        (&["", "", ""], "Cluster orders cannot be reached, so its health is unknown.", "unknown"),
+    for (views, headline, badge, state) in [
+        (&ALONE[..], "Cluster orders accepts no writes.", "down", "problem"),
+        (&["LDF", "DLF", "LLF"], "Cluster orders has more than one leader.", "several leaders", "problem"),
+        (&["LDD", "", ""], "Cluster orders may accept no writes.", "may be down", "problem"),
+        (&["FDD"], "Cluster orders may accept no writes.", "may be down", "problem"),
+        (&["", "", ""], "Cluster orders cannot be reached, so its health is unknown.", "unreachable", "unknown"),
     ] {
         let site = start(vec![round(20, views), round(0, views)]).await;
-        site.wait_for_text("/", headline).await;
+        site.wait_for_text("/clusters/orders", headline).await;
+        let home = site.wait_for_text("/", &format!("class=\"verdict\">{badge}<")).await;
+        let (card, _) = home.split_once("</section>").expect("a card");
+        assert!(card.matches("no writes").count() <= 1 && !card.contains("problem"), "{card}");
         assert_eq!(site.json("/api/v1/clusters/orders").await["verdict"]["state"], state, "{headline}");
     }
 }
@@ -62,20 +65,34 @@ async fn ended_outage_stays_on_the_home_page_of_many_clusters() {
         [(90, HEALTHY), (70, ALONE), (50, ALONE), (40, ALONE), (30, HEALTHY), (0, HEALTHY)]
             .map(|(age, views)| round(age, &views)),
     );
-    let page = start(signals).await.wait_for_text("/", "Recent incidents").await;
+    let page = start(signals).await.wait_for_text("/", "Last incident").await;
     let card = page.split("data-key=\"cluster-").nth(1).expect("a card");
-    for text in ["<b>Leader</b>", "55.5", "outages 40 s", "orders accepts no writes: 1 voting member"] {
+    for text in ["<b>Leader</b>", "55.5", "outages 40 s", ">healthy<", "lasted 40 s"] {
         assert!(card.contains(text), "{text}: {card}");
     }
-    assert_eq!(card.matches(">Closed <time").count(), 1, "{card}");
+    assert!(!card.contains("no writes"), "{card}");
 }
 
 #[tokio::test]
 async fn muted_outage_says_so() {
     let site = start(vec![round(20, &ALONE), round(0, &ALONE)]).await;
     assert_eq!(site.submit("/mutes/plan", "cluster=orders&duration=1h&author=anna").await.code, 303);
-    let page = site.wait_for_text("/", "Cluster orders accepts no writes. It has ").await;
-    assert!(page.contains(" muted.</a>"), "{page}");
+    site.wait_for_text("/", "Muted: <a").await;
+    let page = site.wait_for_text("/clusters/orders", "Cluster orders accepts no writes. It has ").await;
+    assert!(page.contains(" muted.</p>"), "{page}");
+}
+
+#[tokio::test]
+async fn menu_has_the_notifications_once_there_is_one() {
+    const TAB: &str = ">Notifications</a>";
+    let state = Arc::<MemoryState>::default();
+    let site = start_with(&state, Vec::new()).await;
+    assert!(!site.get("/").await.body.contains(TAB));
+    assert_eq!(site.get("/notifications").await.code, 200);
+    site.handle.publish([tidegate_testkit::sample::notification()]).await.expect("the router runs");
+    site.wait_for_text("/", TAB).await;
+    site.handle.stop();
+    start_with(&state, Vec::new()).await.wait_for_text("/", TAB).await;
 }
 
 #[tokio::test]
