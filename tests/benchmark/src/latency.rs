@@ -19,7 +19,7 @@ pub(crate) async fn compare() {
     table("Lines or samples delivered each second:", &["sink", "immediate response", &delayed]);
     let name = format!("CloudWatch Logs, {} nodes", fleet::NODES);
     row(&[&name, &rounded(fleet::rate(Duration::ZERO).await), &rounded(fleet::rate(delay()).await)]);
-    let clusters = setting("BENCH_CLUSTERS").unwrap_or(300);
+    let clusters = setting("BENCH_CLUSTERS").unwrap_or(1_000);
     for (name, destination) in [("CloudWatch metrics", CLOUDWATCH), ("OTLP metrics", OTLP)] {
         let floor = metrics::rate(clusters, destination, Duration::ZERO).await;
         let rate = metrics::rate(clusters, destination, delay()).await;
