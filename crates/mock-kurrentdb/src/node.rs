@@ -90,6 +90,8 @@ pub(crate) struct Faults {
     pub(crate) diversion: Option<Diversion>,
     /// The responses that replace all simulated ones.
     pub(crate) recorded: Option<Replayed>,
+    /// The page that replaces the simulated `/metrics`.
+    pub(crate) metrics: Option<String>,
 }
 
 /// A node.

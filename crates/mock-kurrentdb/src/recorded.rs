@@ -70,6 +70,11 @@ impl Cluster {
         self.changed();
     }
 
+    /// Sets the `/metrics` page of a node until [`recover`](Self::recover). Its other responses stay simulated.
+    pub fn set_metrics(&self, node: usize, page: String) {
+        self.with(node, |node| node.faults.metrics = Some(page));
+    }
+
     /// Returns the reply to `request`. A recorded node that hangs responds as soon as its recording continues.
     pub(crate) async fn reply(&self, node: usize, request: &Request<Bytes>) -> Reply {
         let mut changes = self.changes();

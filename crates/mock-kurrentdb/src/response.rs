@@ -155,6 +155,9 @@ fn metrics(world: &World, index: usize, request: &Request<Bytes>) -> Response<By
     if !accepts(request, &["text/plain", "text/*", "*/*", OPEN_METRICS]) {
         return empty(406);
     }
+    if let Some(page) = &world.nodes[index].faults.metrics {
+        return body("text/plain", page.clone());
+    }
     let is_open = world.nodes[index].version >= Version::V25_0 && header(request, "accept").contains(OPEN_METRICS);
     let (format, content_type) = if is_open {
         (Format::Open, "application/openmetrics-text; version=1.0.0; charset=utf-8")

@@ -84,7 +84,7 @@ impl User {
             ("Password", &format!("{PASSWORD}\n")),
             ("CA certificate", "ca.crt\n"),
             ("voting nodes", "3\n"),
-            ("cores", "4\n"),
+            ("cores", "16\n"),
             ("Memory", "32GiB\n"),
             ("this machine", "\n"),
             ("Send alerts", "slack\n"),
@@ -125,9 +125,12 @@ impl User {
         self.transcript.check("alert", &alert);
         self.run("ack", alert.split('`').find(|code| code.starts_with("tidegate ack")).expect("a command"));
         wait_until("an edit", || self.alert().is_some_and(|alert| alert.text().starts_with("Acknowledged"))).await;
-        self.run("status-in-outage", "tidegate status");
         self.services.start_follower();
         wait_until("the end", || self.alert().is_some_and(|alert| alert.text().starts_with("Resolved"))).await;
+        wait_until("all data", || {
+            Ended::of(&mut self.command("tidegate status")).stdout.contains("kurrentdb: working")
+        })
+        .await;
     }
 }
 

@@ -29,8 +29,6 @@ pub(super) struct Chart {
     pub(super) axis: Axis,
     /// The values at the upper and the lower edge.
     pub(super) scale: [String; 2],
-    /// The last value, unless a gap follows it.
-    pub(super) last: Option<String>,
     /// The lowest and the highest value in words.
     pub(super) extent: String,
     /// The threshold as text, and its position from the top.
@@ -137,7 +135,6 @@ impl Chart {
             title,
             axis: axis.clone(),
             scale: [course.text(top), if bottom < 0.0 { course.text(bottom) } else { "0".to_owned() }],
-            last: points.last().filter(|_| is_current).map(|(_, text)| text.clone()),
             extent,
             limit: course.limit.map(|limit| (course.text(limit), y(limit))),
             line: path,
@@ -186,9 +183,9 @@ mod tests {
     }
 
     #[test]
-    fn missing_data_is_a_gap_and_no_current_value() {
+    fn missing_data_is_a_gap() {
         let chart = chart(vec![(0, Some(0.5)), (0, None), (200, Some(0.6))], 600);
-        assert_eq!((&*chart.line, chart.last), ("M0 50h0M200 40h0", None));
+        assert_eq!(chart.line, "M0 50h0M200 40h0");
         assert_eq!(chart.gaps, [(0.0, 200.0), (200.0, 400.0)]);
         assert_eq!(chart.description, "disk: lowest 50 %, highest 60 %, 2 gaps");
     }

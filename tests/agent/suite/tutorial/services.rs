@@ -1,22 +1,23 @@
 //! The cluster, the chat and the pager of the tutorial.
 
-use std::io::{BufRead as _, BufReader};
 use std::time::Duration;
 
+use chrono::TimeDelta;
 use flate2::read::GzDecoder;
-use serde_json::Value;
 use tidegate_base::{Clock as _, ManualClock, SystemClock};
-use tidegate_testkit::kurrentdb::{Cluster, Nodes, Reply};
+use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::model::PagerDutyService;
-use tidegate_testkit::server::{Server, text};
+use tidegate_testkit::server::Server;
 
 use crate::common::ClosedPort;
 use crate::common::services::ROUTING_KEY;
 use crate::common::slack::Slack;
 
 pub(super) const PASSWORD: &str = "s3cret";
-const RECORDING: &[u8] = include_bytes!("../../../../crates/simulated/tests/incidents/data/healthy-26.jsonl.gz");
-const FOLLOWER: usize = 3;
+/// The `/metrics` pages of a real cluster of version 26.1.
+const LEADER_METRICS: &[u8] = include_bytes!("leader.prom.gz");
+const FOLLOWER_METRICS: &[u8] = include_bytes!("follower.prom.gz");
+pub(super) const FOLLOWER: usize = 3;
 
 pub(super) struct Services {
     pub(super) cluster: Cluster,
@@ -36,8 +37,9 @@ impl Services {
         let (cluster, nodes) =
             std::iter::repeat_with(serve).find(|(_, nodes)| nodes.urls().is_sorted()).expect("endless");
         for node in 1..=cluster.size() {
-            let response = text(200, recorded_metrics(node));
-            cluster.replay_path(node, "/metrics", Reply::Answer { after: Duration::ZERO, response });
+            let page = if cluster.leaders() == [node] { LEADER_METRICS } else { FOLLOWER_METRICS };
+            cluster.set_metrics(node, std::io::read_to_string(GzDecoder::new(page)).expect("gzip"));
+            cluster.set_certificate_expiry(node, cluster.now() + TimeDelta::days(300) + TimeDelta::hours(6));
         }
         tokio::spawn(follow_real_time(cluster.clone()));
         Self { cluster, nodes, slack: Slack::start().await, pager, pager_server, status_port: ClosedPort::for_server() }
@@ -75,12 +77,4 @@ async fn follow_real_time(cluster: Cluster) {
         steps.tick().await;
         cluster.advance(steps.period());
     }
-}
-
-/// Returns the first `/metrics` page of a real node.
-fn recorded_metrics(node: usize) -> String {
-    let lines = BufReader::new(GzDecoder::new(RECORDING)).lines().map(|line| line.expect("gzip"));
-    let start = format!(r#""node":"10.20.0.1{node}","path":"/metrics""#);
-    let line = lines.into_iter().find(|line| line.contains(&start)).expect("a page");
-    line.parse::<Value>().expect("JSON")["body"].as_str().expect("a body").to_owned()
 }

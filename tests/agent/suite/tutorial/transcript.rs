@@ -6,17 +6,19 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 use serde_json::Value;
 
-use super::services::Services;
+use super::services::{FOLLOWER, Services};
 use crate::common::Ended;
 use crate::manual::ROOT;
 
-/// The episodes, times, durations, ports and versions.
-const VARIABLE: [&str; 5] = [
+/// The episodes, times, durations, ports, versions and rates, and the error of a request that a stopping node interrupts.
+const VARIABLE: [&str; 7] = [
     r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
     r"\d{4}-\d\d-\d\d([ T][\d:.]+)?",
     r"\d+ d( \d+ h)?\b|(\d+ min )?\d+ m?s\b",
     r"127\.0\.0\.1:\d{5}",
     r"\b0\.\d+\.\d+( \(.*\))?",
+    r"after_ms=\d+|event \d+|[\d.]+ (Ki)?B\b",
+    r"cause=.cannot read .*",
 ];
 
 pub(super) struct Transcript {
@@ -30,6 +32,7 @@ impl Transcript {
         let mut names = vec![
             (services.status_port.address(), "127.0.0.1:2115".to_owned()),
             (directory.display().to_string(), "/home/anna/tidegate".to_owned()),
+            ("on 127.0.0.1: ".to_owned(), format!("on node{FOLLOWER}: ")),
         ];
         for node in 1..=services.cluster.size() {
             let (address, name) = (services.nodes.address(node).to_string(), format!("node{node}:2113"));
@@ -60,7 +63,12 @@ impl Transcript {
     /// Returns the lines without the variable figures, and without the padding that depends on them.
     fn constant_part(&self, text: &str) -> Vec<String> {
         let text = self.variable.replace_all(text, "…");
-        text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+        // A busy test machine causes warnings about a blocked thread.
+        let lines = text.lines().filter(|line| !line.contains("tidegate_router::guard"));
+        let mut lines: Vec<String> = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+        // The agent polls in parallel, so its log lines have no fixed order.
+        lines.chunk_by_mut(|one, next| one.starts_with("…Z") && next.starts_with("…Z")).for_each(<[String]>::sort);
+        lines
     }
 }
 
