@@ -6,13 +6,30 @@ use crate::common::site::Site;
 use crate::common::{Ended, assert_contains};
 use crate::manual::blocks;
 
-const GUIDE: &str = include_str!("../../../docs/recipes.md");
+const GUIDE: &str = concat!(include_str!("../../../docs/rules.md"), include_str!("../../../docs/checks.md"));
+/// The configuration to which a reader adds the recipes.
+const BASE: &str = r#"
+[[source]]
+type = "kurrentdb"
+cluster = "orders"
+nodes = ["http://10.0.0.1:2113"]
+
+[[source]]
+type = "tail"
+cluster = "orders"
+node = "10.0.0.1:2113"
+path = "/var/log/kurrentdb"
+
+[[integration]]
+name = "terminal"
+sink = "console"
+"#;
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/sources");
 /// The time of the samples in the fixtures.
 const TIME: u64 = 1_785_058_212_345;
 
 fn site() -> Site {
-    Site::new(&blocks(GUIDE, "toml").collect::<Vec<_>>().join("\n"))
+    Site::new(&[BASE].into_iter().chain(blocks(GUIDE, "toml")).collect::<Vec<_>>().join("\n"))
 }
 
 /// Repeats a response for ten minutes. Its longest flush takes `flush` seconds.

@@ -1,4 +1,7 @@
 //! The memory limit of the control group in which this process runs, as in a container.
+//!
+//! With cgroup v1, a container can read the limit of its pod, but only its own usage. With cgroup v2, the limit is
+//! hidden too, unless the container runs with `--cgroupns=host`.
 
 use std::path::{Component, Path, PathBuf};
 
