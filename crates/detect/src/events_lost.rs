@@ -17,7 +17,10 @@ use crate::{ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, I
 /// - **Opens** once for each loss.
 /// - **Closes** when a person closes it, because new writes repair nothing. It also closes when the issue of a later loss, with
 ///   at least its severity, replaces it.
-/// - **Severity**: critical, or a warning if all voting nodes are new, as after a migration.
+/// - **Severity**: critical, or a warning if all voting nodes are new, as after a migration. Behind the same configured
+///   names, they must advertise new addresses, and have a log that began empty and is at least as long.
+///
+/// The amount is a lower bound, because the source misses commits between two gossip rounds and while it is stopped.
 #[derive(Debug, Default)]
 pub struct EventsLost {
     severity: Option<Severity>,

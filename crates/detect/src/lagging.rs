@@ -28,6 +28,7 @@ const MAX_CONSUMERS: usize = 50_000;
 ///   It is also an error if the projection of its stream has not run for `max_lag` while applications write.
 ///   Opens a warning if the consumer advances without catching up, has no checkpoint yet, or if its checkpoint is unreadable
 ///   and no event has arrived since.
+///   If the checkpoint is readable again and the consumer stays stopped, a new issue replaces the error.
 /// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
 /// - **Missing data**: after a minute without a known lag, the state is unknown.
 #[derive(Debug)]

@@ -181,6 +181,8 @@ impl IntegrationStatus {
     }
 
     /// Returns the health for people. It is `working` only once the service has accepted an event.
+    ///
+    /// It is `not tried yet` until the first delivery after a start or reload. `tidegate test` does not count.
     pub fn label(&self) -> &'static str {
         match self.health {
             Health::Working if self.last_success.is_some() => "working",

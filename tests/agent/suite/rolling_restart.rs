@@ -11,7 +11,7 @@ use crate::common::site::Site;
 use crate::common::{Process, assert_contains, run, wait_until};
 use crate::manual::blocks;
 
-const TASK: &str = include_str!("../../../docs/tasks/restart-a-cluster.md");
+const TASK: &str = include_str!("../../../docs/reference/health.md");
 /// Replaces the commands of the script. `ssh` waits until the test has restarted the node, and fails without input.
 const COMMANDS: &str = r#"
 tidegate() { "$PROGRAM" "$@"; }
@@ -40,7 +40,7 @@ async fn start_cluster() -> (Cluster, Nodes, Site) {
 }
 
 fn start_script(cluster: &Cluster, site: &Site) -> Process {
-    let script = blocks(TASK, "sh").next().expect("a script");
+    let script = blocks(TASK, "sh").find(|block| block.contains("#!/bin/sh")).expect("a script");
     let mut command = Command::new("sh");
     command.arg(site.write("restart.sh", format!("{COMMANDS}{script}\n")));
     command.args(["orders", "3"]).args([1, 2, 3].map(|node| cluster.address(node)));

@@ -8,7 +8,7 @@ use tidegate_event::{Name, time};
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct ClusterFigures {
-    /// The events that the leader writes per second, over about a minute.
+    /// The events that the leader writes per second, over about a minute. Writes by projections count too.
     pub events_per_second: Option<f64>,
     /// The growth of the leader's log per second, over about a minute.
     pub bytes_per_second: Option<f64>,
@@ -26,7 +26,7 @@ pub struct ClusterFigures {
     /// The earliest expiry of a node's license.
     #[serde(serialize_with = "optional_time")]
     pub license_expires_at: Option<DateTime<Utc>>,
-    /// The last time at which a node reported a running scavenge.
+    /// The last time at which a node reported a running scavenge. One that fits between two measurements is missed.
     #[serde(serialize_with = "optional_time")]
     pub last_scavenge_at: Option<DateTime<Utc>>,
     /// The start of the monitoring. Earlier scavenges are unknown.
@@ -56,6 +56,7 @@ pub struct VolumeFigures {
     /// Whether the last measurement is recent.
     pub current: bool,
     /// The growth of the used space, negative if it shrinks. Needs three days, or a week if space was freed in them.
+    /// It is estimated from the daily usage of the last four weeks.
     pub bytes_per_day: Option<f64>,
     /// The free space divided by the growth; `None` unless the used space grows.
     pub days_until_full: Option<f64>,
