@@ -1,4 +1,7 @@
 //! Version 2 of Alertmanager's API, for Prometheus, Grafana, amtool and other clients.
+//!
+//! The endpoints support the filters of Alertmanager 0.34. `amtool config routes test` fails on settings that
+//! Alertmanager lacks, such as `min_severity` and `cluster_ids`; use `tidegate route` instead.
 
 use std::sync::Arc;
 

@@ -1,4 +1,7 @@
 //! Filters that `minijinja` lacks, or that differ from those of Jinja.
+//!
+//! Jinja's `center`, `forceescape`, `random`, `urlize`, `wordcount`, `wordwrap` and `xmlattr` are not supported.
+//! In `datetimeformat`, `%Z` prints the UTC offset.
 
 use std::fmt::Write as _;
 

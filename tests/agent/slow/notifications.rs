@@ -164,7 +164,7 @@ async fn accepted_notifications_outlive_an_immediate_kill() {
     agent.stop().await;
 }
 
-const PAGE: &str = include_str!("../../../docs/sources/notifications.md");
+const PAGE: &str = include_str!("../../../docs/api.md");
 
 /// Returns the text between `before` and the next `after`.
 #[track_caller]
@@ -173,12 +173,13 @@ fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
     text.split_once(before).and_then(|(_, rest)| rest.split(after).next()).unwrap_or_default()
 }
 
-/// Each `curl` command of the manual is followed by its response.
+/// Each `curl` command that posts a notification in the manual is followed by its response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn documented_requests_have_the_documented_responses() {
     let (_slack, site, _feed) = start().await;
     let agent = start_agent(&site).await;
-    let commands: Vec<_> = PAGE.split("```sh\ncurl ").skip(1).collect();
+    let section = between(PAGE, "\n## Send a notification\n", "\n## ");
+    let commands: Vec<_> = section.split("```sh\ncurl ").skip(1).collect();
     assert!(commands.len() >= 4, "{} commands", commands.len());
     for command in commands {
         let authorization = between(command, "-H \"Authorization: ", "\" ").replace("$(cat intake-token)", TOKEN);

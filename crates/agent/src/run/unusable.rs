@@ -1,4 +1,9 @@
 //! The settings that the agent runs without, and their issue `setting-unusable`.
+//!
+//! Without a secret, the requests that need it fail. Without a `ca_file`, only the system's CA certificates are
+//! trusted. The agent refuses a reload that would make another setting unusable.
+//! It does not start if a readable secret or `ca_file` is invalid, or if one of these is missing: a check's URL, a file
+//! named in a connection string, or an environment variable for a value that is not a secret.
 
 use std::fmt;
 use std::future::pending;

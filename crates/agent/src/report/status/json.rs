@@ -1,4 +1,11 @@
 //! The output of `tidegate status --json`.
+//!
+//! - `issues` has the console's JSON format, and lists the members of a group instead of the group. `held` is the
+//!   reason if a mute or inhibition suppresses the issue for all integrations, and otherwise `null`.
+//! - `blind_rules` lists the rules that match no data, and `coverage` is the coverage report.
+//! - The `state` in `sources` is `working`, `unavailable`, `paused` or `ended`.
+//! - The `state` in `integrations` is `working`, `failing`, `paused` or `stopped`.
+//! - `store_error` is `null` while the state directory is writable, and `commit` is `null` if it is unknown.
 
 use serde_json::{Value, json};
 use tidegate::event::{IssueEvent, time};
