@@ -51,7 +51,7 @@ const browser = await programs.startBrowser();
 try {
   const demo = await programs.startDemo();
   const home = await photograph("issues.png", demo.url, 1280);
-  await home.getByRole("link", { name: /accepts no writes/ }).click();
+  await home.getByRole("link", { name: "Last incident" }).click();
   await photograph("outage.png", home.url(), 1280, 1000);
   await photograph("health.png", `${demo.url}/clusters/orders`, 1280, 900);
   await photograph("email.png", await receiveEmail(), 640);

@@ -3,13 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
 use tidegate_harness::manual::{check_generated, pages, table};
 
 use crate::common::{Ended, assert_contains, run, tidegate};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-const OPENAPI: &str = include_str!("../../../crates/status/assets/openapi.json");
 
 /// Returns the code blocks of a page that have this language.
 pub(crate) fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
@@ -44,21 +42,6 @@ fn commands_in_the_manual_are_current() {
     };
     check_generated("commands", &table(["Command", "Purpose"], names.iter().map(row)));
     check_generated("flags", &names.iter().map(|name| help_sections(&[name])).collect::<String>());
-}
-
-#[test]
-fn requests_in_the_manual_are_current() {
-    let description: Value = serde_json::from_str(OPENAPI).expect("JSON");
-    let mut paths: Vec<_> = description["paths"].as_object().expect("paths").iter().collect();
-    paths.sort_by_key(|(path, _)| *path);
-    let mut rows = Vec::new();
-    for (path, operations) in paths {
-        for method in ["get", "post", "put", "patch", "delete"] {
-            let summary = operations[method]["summary"].as_str();
-            rows.extend(summary.map(|summary| [format!("`{} {path}`", method.to_uppercase()), summary.to_owned()]));
-        }
-    }
-    check_generated("requests", &table(["Request", "Purpose"], rows));
 }
 
 #[test]
@@ -125,7 +108,20 @@ fn index_lists_each_page() {
     let docs = Path::new(ROOT).join("docs");
     let index = docs.join("SUMMARY.md");
     let listed: Vec<PathBuf> = links(&prose(&index)).map(|link| docs.join(link)).collect();
-    for page in pages(&docs).iter().filter(|page| **page != index) {
+    for page in pages(&docs).iter().filter(|page| **page != index && !page.starts_with(docs.join("internals"))) {
         assert!(listed.contains(page), "{} is not in the index", page.display());
+    }
+}
+
+#[test]
+fn each_redirect_has_a_target() {
+    let docs = Path::new(ROOT).join("docs");
+    let book = fs::read_to_string(docs.join("book.toml")).expect("readable");
+    let (_, redirects) = book.split_once("[output.html.redirect]\n").expect("redirects");
+    for line in redirects.replace('"', "").replace(".html", ".md").lines() {
+        let (old, new) = line.trim_start_matches('/').split_once(" = ").expect("a key and a value");
+        let (file, anchor) = new.split_once('#').unwrap_or((new, ""));
+        let target = docs.join(old).with_file_name(file);
+        assert!(target.exists() && (anchor.is_empty() || anchors(&target).iter().any(|known| known == anchor)), "{line}");
     }
 }

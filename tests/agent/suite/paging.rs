@@ -1,4 +1,4 @@
-//! The promises in `docs/paging.md` that depend on commands, pages and the configuration file.
+//! The promises in `docs/internals/alerting.md` that depend on commands, pages and the configuration file.
 
 use serde_json::{Value, json};
 

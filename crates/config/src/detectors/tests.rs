@@ -5,7 +5,6 @@ use tidegate_event::{
     ClusterViews, EpisodeId, IssueEvent, IssueKey, Member, MemberRole, Name, NodeView, Resource, Sample, Severity,
     Signal, View,
 };
-use tidegate_harness::manual::{check_generated, table};
 use tidegate_sink_console::{Output, Screen};
 
 use crate::{Config, Plan, Registry};
@@ -227,18 +226,6 @@ fn only_a_source_with_targets_activates_their_detectors() {
             assert_eq!(plan.detectors().any(|known| known == kind), is_active, "{kind}: {source}");
         }
     }
-}
-
-/// With `TIDEGATE_GOLDEN` set, it writes the table.
-#[test]
-fn manual_has_the_needs_of_each_detector() {
-    let row = |kind: &Kind| {
-        let mut needs: Vec<String> = kind.needs.iter().map(ToString::to_string).collect();
-        needs.extend(kind.fallback.map(|need| format!("or else {need}")));
-        [format!("`{}`", kind.name), needs.join(", ")]
-    };
-    let rows = Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()).map(row);
-    check_generated("detector needs", &table(["Detector", "Needs"], rows));
 }
 
 /// Returns the numbers in a text, each with its unit.

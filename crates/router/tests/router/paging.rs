@@ -1,4 +1,4 @@
-//! Situations of the promises in `docs/paging.md` that the random schedules do not have.
+//! Situations of the promises in `docs/internals/alerting.md` that the random schedules do not have.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The promises in `docs/paging.md`, as checks of the requests that the destinations have received.
+//! The promises in `docs/internals/alerting.md`, as checks of the requests that the destinations have received.
 //!
 //! They do not know the rules of the pipeline. Each looks for the situations in which its promise clearly applies.
 
