@@ -119,7 +119,7 @@ pub(crate) enum Command {
     Init(InitArgs),
     /// Convert an Alertmanager configuration file
     ///
-    /// Converts routes, receivers, inhibition rules and weekly time intervals, and lists all other settings. Only you
+    /// Converts routes, receivers, inhibition rules and time intervals, and lists all other settings. Only you
     /// can read the new file, because it contains the secrets of the original.
     Import(ImportArgs),
     /// Validate a configuration file

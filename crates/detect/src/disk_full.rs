@@ -25,7 +25,7 @@ const SIZE: &str = "system.filesystem.size";
 ///
 /// It reads `system.filesystem.used` and `system.filesystem.size`, and stores averages over 3 minutes for the last 3
 /// hours. It fits a straight line (least squares) through the latest ones. The slope is the fill rate; free space
-/// divided by the fill rate is the time left. With less than 256 MiB free, a volume is full: KurrentDB ends then.
+/// divided by the fill rate is the time left. With less than 256 MiB free, a volume is full: KurrentDB exits then.
 ///
 /// - **Opens** when less than 4 hours are left. The line covers the period of at least 30 minutes that it fits best (R²
 ///   of at least 0.95), and predicts at most twice that period ahead. The volume must be more than half full, and the
@@ -137,7 +137,7 @@ impl Detector for DiskFullSoon {
 
 /// The number of averages in `min_data`.
 const POINTS_PER_LINE: u32 = 10;
-/// The free space in bytes below which a volume counts as full: KurrentDB ends if there is no room for the next chunk of
+/// The free space in bytes below which a volume counts as full: KurrentDB exits if there is no room for the next chunk of
 /// its log.
 const CHUNK: f64 = (256 << 20) as f64;
 /// The used share from which a volume counts as full: no growth is then no recovery.

@@ -104,7 +104,7 @@ impl Threshold {
             .with_command(|target| {
                 format!(
                     "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or start a scavenge (`POST \
-                     /admin/scavenge`). Otherwise move to a larger disk. KurrentDB ends when less than 256 MiB are free.",
+                     /admin/scavenge`). Otherwise move to a larger disk. KurrentDB exits when less than 256 MiB are free.",
                     target.part().as_deref().unwrap_or("/")
                 )
             })

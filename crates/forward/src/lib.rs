@@ -4,7 +4,7 @@
 //! samples and the state of the sources. In the central agent, [`Agents`] is a source. The program passes it the bodies of
 //! `POST /v1/forward`, as `Notifications::with_node_agents` of `tidegate-status` does.
 //!
-//! `docs/node-agents.md` describes the configuration and the guarantees.
+//! `docs/sources/logs-and-disks.md` describes the configuration and the guarantees.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod agents;

@@ -63,7 +63,7 @@
 //!
 //! # Metrics
 //! `GET /metrics` returns the state of the router in the Prometheus text format: open issues, sources, and the deliveries of
-//! each integration. All names start with `tidegate_`; `docs/reference/monitoring.md` lists them.
+//! each integration. All names start with `tidegate_`; `docs/tasks/monitor-tidegate.md` lists them.
 //!
 //! # Notifications
 //! With [`Status::with_notifications`], the server accepts notifications as `POST /v1/notifications`:

@@ -122,6 +122,9 @@ fn each_redirect_has_a_target() {
         let (old, new) = line.trim_start_matches('/').split_once(" = ").expect("a key and a value");
         let (file, anchor) = new.split_once('#').unwrap_or((new, ""));
         let target = docs.join(old).with_file_name(file);
-        assert!(target.exists() && (anchor.is_empty() || anchors(&target).iter().any(|known| known == anchor)), "{line}");
+        assert!(
+            target.exists() && (anchor.is_empty() || anchors(&target).iter().any(|known| known == anchor)),
+            "{line}"
+        );
     }
 }

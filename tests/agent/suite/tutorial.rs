@@ -175,4 +175,5 @@ fn it_has_each_command_of_the_readme() {
 fn samples_in_the_manual_are_current() {
     check_generated("sample health", &format!("```text\n{}```", stdout(&expected("health"))));
     check_generated("sample alert", &format!("```text\n{}```", expected("alert")));
+    assert!(expected("alert").starts_with(blocks(README, "text").next().expect("an alert")), "update the README");
 }

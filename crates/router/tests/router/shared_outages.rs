@@ -103,7 +103,7 @@ async fn only_an_issue_that_was_never_saved_closes_without_the_database() {
     assert!(error.contains("_n.lasting") && !error.contains("_n.brief"), "{error}");
 }
 
-/// `docs/high-availability.md` derives its figure from this one.
+/// `docs/limits.md` derives its figure from this one.
 #[tokio::test(start_paused = true)]
 async fn reserve_limits_the_episodes_of_an_outage() {
     let (world, sink) = (World::new(), MockSink::new("ops"));

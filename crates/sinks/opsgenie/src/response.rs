@@ -269,7 +269,7 @@ impl Classifier<'_> {
             ),
             (SinkErrorKind::Unauthorized, _, Flavor::Jsm) => Some(
                 "invalid key: copy it again from the API integration into `api_key`, and check that the integration is \
-                 turned on; keys from Opsgenie are not valid here",
+                 turned on; a key from Opsgenie works only after its integration has been migrated",
             ),
             _ => None,
         }

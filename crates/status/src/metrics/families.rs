@@ -16,11 +16,11 @@ pub(super) fn issues(text: &mut Text, issues: &[IssueEvent]) {
         *open.entry((&**issue.key.kind(), issue.severity)).or_default() += 1;
         *stale.entry(&**issue.key.kind()).or_default() += usize::from(issue.stale);
     }
-    text.family("tidegate_issues_open", Kind::Gauge, "Open issues.");
+    text.family("tidegate_issues_open", Kind::Gauge, "Open issues, without Prometheus alerts.");
     for ((kind, severity), count) in open {
         text.sample(&[("kind", kind), ("severity", severity.as_str())], count);
     }
-    text.family("tidegate_issues_stale", Kind::Gauge, "Open issues without current measurements.");
+    text.family("tidegate_issues_stale", Kind::Gauge, "Those of the open issues that have no current measurements.");
     for (kind, count) in stale {
         text.sample(&[("kind", kind)], count);
     }

@@ -60,9 +60,18 @@ fn tables_in_the_manual_are_current() {
         let default = entry.get("default").map_or_else(unset, |value| format!("`{value}`"));
         [format!("`{key}`"), default, entry["description"].as_str().expect("a description").to_owned()]
     };
-    for (group, keys) in groups().into_iter().filter(|(group, _)| !group.starts_with("detector.")) {
-        check_generated(&format!("keys {group}"), &table(["Key", "Default", "Description"], keys.into_iter().map(row)));
+    let check = |name: &str, keys: Vec<(String, Value)>| {
+        check_generated(&format!("keys {name}"), &table(["Key", "Default", "Description"], keys.into_iter().map(row)));
+    };
+    let mut common = Vec::new();
+    for (group, mut keys) in groups().into_iter().filter(|(group, _)| !group.starts_with("detector.")) {
+        common.extend(keys.extract_if(.., |(key, _)| group.starts_with("sink.") && key == "allow_http"));
+        // It has no effect, as the schema says.
+        keys.retain(|(key, _)| key != "journal_size");
+        check(&group, keys);
     }
+    common.dedup();
+    check("of all sinks", common);
 }
 
 #[test]

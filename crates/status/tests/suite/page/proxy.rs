@@ -151,7 +151,7 @@ async fn installed_manual_needs_no_login_and_the_guide_links_to_it() {
         assert_eq!(send(&site, &format!("GET /docs/{path}"), "", "").await.code, 404, "{path}");
     }
     let guide = send(&site, "GET /guide", "", "").await.body;
-    assert!(guide.contains("href=\"/tg/docs/reference/detectors.html") && !guide.contains("(see docs/"), "{guide}");
+    assert!(guide.contains("href=\"/tg/docs/reference/configuration.html") && !guide.contains("(see docs/"), "{guide}");
 
     let without = Site::with(page()).await;
     assert!(send(&without, "GET /docs/", "", "").await.body.contains("manual is not installed"));
