@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved, with_nodes};
-use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Stability};
+use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Stability};
 
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
@@ -14,6 +14,8 @@ use crate::{IssueDetails, safeguard};
 /// The end of the cause of an unstable issue.
 pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
 pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
+/// The command in a remedy that closes only its own episode. The ID of the issue would also close a later one.
+pub(crate) const CLOSE: &str = "`tidegate close EPISODE`";
 
 /// The facts about the clusters that complete a detector's texts.
 #[derive(Debug, Clone, Default)]
@@ -62,6 +64,7 @@ impl Composer {
     pub(crate) fn compose<'a>(
         &self,
         key: &IssueKey,
+        episode: EpisodeId,
         report: &Report,
         open: impl Iterator<Item = &'a IssueEvent>,
     ) -> Message {
@@ -76,6 +79,8 @@ impl Composer {
                 self.remedy(key, &report.details.remedy)
             }
         };
+        let with_episode = |start| format!("{start}`tidegate close {episode}`").into();
+        let remedy = remedy.strip_suffix(CLOSE).map(with_episode).unwrap_or(remedy);
         // 3. The notes, and 4. the stability.
         let (cause, notes) = match &report.phase {
             Phase::Present if saved.stability == Stability::Unstable => {

@@ -297,7 +297,7 @@ impl Ledger {
         let is_unstable =
             self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
         let report = Report::new(&key, details, is_unstable);
-        let opening = self.compose(&key, &report).into_event(key.clone(), episode, at);
+        let opening = self.compose(&key, episode, &report).into_event(key.clone(), episode, at);
         let opening = self.record(IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening }, at);
         if let Some(entry) = self.open.get_mut(&opening.key) {
             (entry.report, entry.subject) = (report, key);
@@ -368,9 +368,9 @@ impl Ledger {
         Some(event)
     }
 
-    fn compose(&self, key: &IssueKey, report: &Report) -> Content {
+    fn compose(&self, key: &IssueKey, episode: EpisodeId, report: &Report) -> Content {
         let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
-        Content::new(report, self.composer.compose(key, report, current))
+        Content::new(report, self.composer.compose(key, episode, report, current))
     }
 
     /// Returns whether `symptom` is explained by another open issue.
@@ -433,7 +433,7 @@ impl Ledger {
     pub fn close(&mut self, key: &IssueKey, cause: &str, at: DateTime<Utc>) -> Option<IssueEvent> {
         self.open.get_mut(key)?.report.enter(Phase::Closed(cause.to_owned()));
         let entry = self.open.get(key)?;
-        let event = self.compose(&entry.subject, &entry.report).into_next(&entry.last, at);
+        let event = self.compose(&entry.subject, entry.last.episode, &entry.report).into_next(&entry.last, at);
         Some(self.record(IssueEvent { state: IssueState::Closed, ..event }, at))
     }
 
@@ -490,7 +490,8 @@ impl Ledger {
     /// Composes an open issue from its report. Returns the update, or stores it for later.
     fn update(&mut self, key: &IssueKey, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let interval = self.update_interval;
-        let content = self.open.get(key).map(|entry| self.compose(&entry.subject, &entry.report))?;
+        let content =
+            self.open.get(key).map(|entry| self.compose(&entry.subject, entry.last.episode, &entry.report))?;
         let entry = self.open.get_mut(key)?;
         let must_repeat = std::mem::take(&mut entry.must_repeat);
         if content.equals(&entry.last) && !must_repeat {

@@ -128,11 +128,14 @@ impl<'a> Target<'a> {
         format!("Before the restart, run `{}`.", self.stop_check())
     }
 
-    /// Returns the sentence that follows each advice to let the leader resign, or to restart all its groups.
-    pub(crate) fn check_reload(&self) -> String {
+    /// Returns the sentences that end each advice to let the leader resign, or to restart all its groups. The check comes before
+    /// the request to `path`, because people run the commands in their order.
+    pub(crate) fn checked_reload(&self, path: &str) -> String {
         format!(
-            "That can skip waiting messages of persistent subscriptions, so first run `{}`, with the address of the current leader.",
-            self.stop_check()
+            "That can skip waiting messages of persistent subscriptions, so first run `{}`, with the address of the current leader. \
+             If no messages are at risk, run `{}`.",
+            self.stop_check(),
+            self.post(path)
         )
     }
 

@@ -70,8 +70,10 @@ impl<'a> RoutingReport<'a> {
         // A wrong cluster is the likely cause of lost issues, and has its warning already.
         if self.detects() && !unmatched.iter().any(|one| one.is_empty_scope) {
             text += &self.lost();
-            text += &self.unowned();
             text += &chains::warnings(plan, &self.routing.distinct_resources().collect::<Vec<_>>());
+        }
+        if self.detects() {
+            text += &self.unowned();
         }
         // An imported file keeps the past intervals of Alertmanager.
         let now = SystemClock::new().now();

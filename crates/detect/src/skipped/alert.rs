@@ -6,6 +6,7 @@ use tidegate_event::{IssueKey, Reading, Severity};
 
 use super::Before;
 use crate::IssueDetails;
+use crate::compose::CLOSE;
 use crate::consumer_reading::{Exposure, LogPosition};
 use crate::figure::capitalized;
 
@@ -52,14 +53,13 @@ impl Skip {
         );
         let remedy = format!(
             "Check which events the consumer has missed. If it can handle an event twice, {}{} This issue stays open until you \
-             close it: `tidegate close {}`",
+             close it: {CLOSE}",
             repair(before),
             if before.details.may_also_replay() {
                 format!(" If someone has replayed parked messages, {REPLAY_AGAIN}")
             } else {
                 String::new()
             },
-            key.id()
         );
         let safe = before.safe.into_iter().flat_map(|safe| SAFE.into_iter().zip([safe.commit, safe.prepare]));
         let positions = safe.map(|(name, position)| Reading::new(name, position as f64, "1"));

@@ -107,6 +107,7 @@ fn the_first_safe_checkpoint_outlasts_restarts_and_further_skips_until_the_issue
             .into_iter()
             .filter_map(|one| ledger.apply(one))
         {
+            assert!(event.remedy.ends_with(&format!("`tidegate close {}`", event.episode)), "{}", event.remedy);
             story.push(if event.is_closed() {
                 "closed".to_owned()
             } else {

@@ -137,10 +137,9 @@ impl Problem {
                 format!("Stop its consumers, and delete the group: `curl -u admin -f -X DELETE {group}`")
             },
             Self::Unread | Self::Faulted => |target| {
-                let restart = target.post("/subscriptions/restart");
                 format!(
-                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups: `{restart}`. {}",
-                    target.check_reload()
+                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups. {}",
+                    target.checked_reload("/subscriptions/restart")
                 )
             },
         }

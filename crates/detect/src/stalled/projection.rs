@@ -224,10 +224,9 @@ pub(super) fn restart(target: &Target<'_>) -> String {
 }
 
 fn resign(target: &Target<'_>) -> String {
-    let resign = target.post("/admin/node/resign");
     format!(
-        "Look for errors of the projection in the leader's log. Then let another node start it as the new leader: `{resign}`. {}",
-        target.check_reload()
+        "Look for errors of the projection in the leader's log. Then let another node start it as the new leader. {}",
+        target.checked_reload("/admin/node/resign")
     )
 }
 

@@ -31,9 +31,8 @@ pub(super) fn threshold(settings: &StalledBuilder) -> Result<Threshold, DetectEr
 
 fn remedy(target: &Target<'_>) -> String {
     format!(
-        "If there are other nodes, let the leader resign: `{}`. {} Then check RunProjections on {}, and restart it. {}",
-        target.post("/admin/node/resign"),
-        target.check_reload(),
+        "If there are other nodes, let the leader resign. {} Afterwards, check RunProjections on {}, and restart it. {}",
+        target.checked_reload("/admin/node/resign"),
         target.node(),
         target.check_restart()
     )

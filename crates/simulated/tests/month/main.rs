@@ -39,7 +39,7 @@ use plan::{DAY, HOUR};
 use player::Player;
 use tidegate_base::Random;
 use tidegate_harness::extent::number;
-use verdict::Verdict;
+use verdict::Score;
 
 /// The seeds that have found a bug, each with the days that show it.
 const ONCE_FAILED: [(u32, RangeInclusive<u32>); 3] = [
@@ -55,7 +55,7 @@ const ONCE_FAILED: [(u32, RangeInclusive<u32>); 3] = [
 fn only_faults_open_issues() {
     let first = number("TIDEGATE_SEED").unwrap_or(1);
     let months = number("TIDEGATE_SEEDS").unwrap_or(1);
-    let mut total = Verdict::default();
+    let mut total = Score::default();
     for seed in first..first + months {
         run(seed, number("FIRST_DAY").unwrap_or(1)..=number("DAYS").unwrap_or(30), &mut total);
     }
@@ -64,14 +64,14 @@ fn only_faults_open_issues() {
 
 #[test]
 fn days_that_once_failed_are_right() {
-    let mut total = Verdict::default();
+    let mut total = Score::default();
     for (seed, days) in ONCE_FAILED {
         run(seed, days, &mut total);
     }
     assert!(total.is_right(), "{total}");
 }
 
-fn run(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
+fn run(seed: u32, days: RangeInclusive<u32>, total: &mut Score) {
     /// All clusters of a process have the same addresses.
     static NETWORK: Mutex<()> = Mutex::new(());
     let _network = NETWORK.lock();
@@ -80,7 +80,7 @@ fn run(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
 }
 
 /// Plays some days of a month, and adds the result to `total`.
-async fn play(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
+async fn play(seed: u32, days: RangeInclusive<u32>, total: &mut Score) {
     let mut random = Random::seeded(seed.into());
     let end = days.end() * DAY;
     let mut plan = plan::month(&mut random);

@@ -49,7 +49,7 @@ const CAUSES: [(&str, &str); 32] = [
 const SHORTEST_OUTAGE: usize = 15;
 
 #[derive(Default)]
-pub(crate) struct Verdict {
+pub(crate) struct Score {
     false_alerts: usize,
     missed_faults: usize,
     faults: usize,
@@ -58,7 +58,7 @@ pub(crate) struct Verdict {
 /// The events of an episode.
 struct Alert<'a>(Vec<&'a IssueEvent>);
 
-impl Verdict {
+impl Score {
     pub(crate) fn is_right(&self) -> bool {
         self.false_alerts + self.missed_faults == 0
     }
@@ -110,7 +110,7 @@ impl Verdict {
     }
 }
 
-impl fmt::Display for Verdict {
+impl fmt::Display for Score {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} false alerts, {} of {} faults missed", self.false_alerts, self.missed_faults, self.faults)
     }

@@ -58,8 +58,9 @@ fn projection_that_does_not_start_opens() {
     let opened = in_status(&mut projection_detector(), 0..12, "Starting");
     assert_eq!(verdicts(&opened), ["660 met"]);
     assert_eq!(details(&opened[0]).summary, "Projection x on cluster orders is stuck in status Starting");
-    let ending = "https://a/admin/node/resign`. That can skip waiting messages of persistent subscriptions, so first run \
-                  `tidegate health --cluster orders --ok-to-stop a`, with the address of the current leader.";
+    let ending = "new leader. That can skip waiting messages of persistent subscriptions, so first run \
+                  `tidegate health --cluster orders --ok-to-stop a`, with the address of the current leader. If no messages are at risk, run \
+                  `curl -u admin -f -d '{}' https://a/admin/node/resign`.";
     assert!(details(&opened[0]).remedy.ends_with(ending), "{opened:?}");
 }
 
