@@ -5,7 +5,7 @@ use tidegate_event::{
 };
 use tidegate_sink::EventKinds;
 
-use crate::{ISSUE_DIGEST, MetricSelection, Policy, Route, RouteSettings, SINK_UNAVAILABLE, integration_of_group};
+use crate::{ISSUE_DIGEST, MetricSelection, Policy, Route, RouteSettings, failed_integration, integration_of_group};
 
 mod scope;
 
@@ -212,16 +212,13 @@ impl Subscription {
 
     /// Returns the filter that excludes an issue, before the routes.
     pub(crate) fn refuse_issue(&self, integration: &str, issue: &IssueEvent) -> Option<&'static str> {
-        let resource = issue.key.resource();
-        match &**issue.key.kind() {
-            _ if !self.kinds.contains(EventKind::Issue) => Some("issues are not among its sources"),
-            SINK_UNAVAILABLE if resource.part.as_deref() == Some(integration) => {
-                Some("an integration does not receive alerts about itself")
-            }
-            _ => {
-                self.refuse_alert(issue.severity).or_else(|| (!self.covers_issue(&issue.key)).then_some(OTHER_CLUSTER))
-            }
+        if !self.kinds.contains(EventKind::Issue) {
+            return Some("issues are not among its sources");
         }
+        if failed_integration(issue).is_some_and(|failed| **failed == *integration) {
+            return Some("an integration does not receive alerts about itself");
+        }
+        self.refuse_alert(issue.severity).or_else(|| (!self.covers_issue(&issue.key)).then_some(OTHER_CLUSTER))
     }
 
     fn refuse_alert(&self, severity: Severity) -> Option<&'static str> {

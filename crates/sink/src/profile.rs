@@ -301,14 +301,14 @@ impl Profile {
         self.has_exact_rejections
     }
 
-    /// Lets no log record or sample overtake a failed one, even if the rest of its batch was accepted. Use it if a batch takes
-    /// several requests, and the service needs them in order. By default, only a batch that fails as a whole delays later ones.
+    /// Lets no log record or sample overtake a failed one of its node, even if the rest of the batch was accepted. Use it if a
+    /// batch takes several requests. By default, only a batch that fails as a whole delays later events.
     pub fn with_strict_order(mut self) -> Self {
         self.has_strict_order = true;
         self
     }
 
-    /// Returns whether later log records and samples wait for the retry of each failed one.
+    /// Returns whether later log records and samples wait for the retry of a failed one of their node.
     pub fn has_strict_order(&self) -> bool {
         self.has_strict_order
     }

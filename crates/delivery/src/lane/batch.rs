@@ -1,5 +1,6 @@
 mod call_sequence;
 mod ids;
+mod order;
 mod queue;
 mod rejections;
 mod run;
@@ -16,6 +17,7 @@ use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
 use tidegate_store::{Change, EventBatch, Position};
 
 pub use self::ids::log_position;
+use self::order::HeldStreams;
 use self::queue::Queue;
 use self::rejections::Search;
 use self::run::{Origin, Run, RunState};
@@ -63,8 +65,9 @@ pub struct BatchLane {
     attempted_to: Position,
     lost: u64,
     flushing: bool,
-    /// Set after a batch failed, so that later events do not overtake it.
+    /// Set after a whole batch failed, so that later events do not overtake it.
     held_until: Option<DateTime<Utc>>,
+    held_streams: HeldStreams,
 
     /// The changes of dead letters that wait to be saved. A sink can reject events faster than a store saves them.
     letters: Vec<Change>,
@@ -114,6 +117,7 @@ impl BatchLane {
             lost: 0,
             flushing: false,
             held_until: None,
+            held_streams: HeldStreams::default(),
             letters: Vec::new(),
             again: Again::default(),
             search: Search::default(),
@@ -235,7 +239,7 @@ impl BatchLane {
 
     fn enqueue(&mut self, run: Run) {
         self.bytes += run.bytes();
-        self.queue.push_back(run);
+        self.held_streams.enqueue(run, &mut self.queue);
     }
 
     /// Adds dead letters whose retry was [requested](DeadLetter::asked), as new deliveries after the waiting events.
@@ -377,6 +381,11 @@ impl BatchLane {
     /// Returns the number of events that became dead letters.
     pub fn rejected(&self) -> u64 {
         self.rejected
+    }
+
+    /// Returns whether it has not yet read all events that were in the log at its start.
+    pub fn has_unread_backlog(&self) -> bool {
+        self.position < self.attempted_to
     }
 
     /// Returns whether everything was delivered.

@@ -19,7 +19,7 @@ fn log(level: Option<LogLevel>) -> Event {
 
 /// That `part` is away.
 fn away(part: &str) -> Event {
-    let key = IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_part(part));
+    let key = IssueKey::new(crate::SINK_UNAVAILABLE, Resource::new().with_part(part));
     Episode::of(key, sample::episode(1)).with_severity(Severity::Error).open().into()
 }
 

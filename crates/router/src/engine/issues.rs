@@ -30,7 +30,7 @@ use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
 use tidegate_event::internal::{
-    Audience, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved, set_times,
+    Audience, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved, with_saved,
 };
 use tidegate_event::{
     ClusterChange, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource, Sample, Signal,
@@ -471,9 +471,9 @@ impl Issues {
     }
 
     fn own_key(&self, key: IssueKey) -> IssueKey {
-        let mut own = self.shard.key(key.clone(), &self.ledger);
-        set_times(&mut own, saved(&key).times);
-        if is_replaced(&key) { as_replaced(own) } else { own }
+        let (attachments, is_replaced) = (saved(&key).clone(), is_replaced(&key));
+        let own = with_saved(self.shard.key(key, &self.ledger), attachments);
+        if is_replaced { as_replaced(own) } else { own }
     }
 
     /// Shows a signal and its ratios to the detectors.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tidegate_event::{EventKind, IssueEvent};
-use tidegate_router::{Integration, Policy, RouterBuilder, Subscription, failed_integration};
+use tidegate_router::{Integration, Policy, RouteSettings, RouterBuilder, Subscription, failed_integration};
 use tidegate_sink::SinkErrorKind;
 use tidegate_store::MemoryLog;
 
@@ -29,7 +29,7 @@ impl Setup {
         let archive = Integration::new("archive", self.archive.clone(), subscription);
         self.world
             .router()
-            .with_storage(MemoryLog::new().with_max_bytes(10_000), self.world.state.clone())
+            .with_storage(MemoryLog::bounded(10_000), self.world.state.clone())
             .with_integration(archive.with_policy(policy.with_buffer_bytes(1_000)))
             .with_integration(integration("team", &self.team))
     }
@@ -55,7 +55,7 @@ async fn a_drop_alerts_during_a_slow_call_and_closes_after_15_minutes() {
     let setup = Setup::new(Response::Late(Duration::from_secs(100)));
     let router = setup.overflow().await;
     let open = issue(&router).await.expect("an issue");
-    assert_eq!(open.summary, "Integration archive has dropped logs or metrics");
+    assert_eq!(open.summary, "Integration archive fell behind, and may have dropped logs or metrics");
     assert_eq!((failed_integration(&open), setup.team.calls().len()), (None, 1));
     let status = router.handle.snapshot().await.expect("the router runs").integrations.remove(0);
     assert_eq!(status.batch_delay.map(|delay| delay.num_seconds()), Some(10));
@@ -65,7 +65,9 @@ async fn a_drop_alerts_during_a_slow_call_and_closes_after_15_minutes() {
     wait(10).await;
     assert_eq!(issue(&router).await, None);
     let status = router.handle.snapshot().await.expect("the router runs").integrations.remove(0);
-    assert_eq!((status.delivered + status.lost, status.batch_delay), (210, None));
+    let (lines, alerts): (Vec<_>, Vec<_>) = setup.archive.accepted().into_iter().partition(|text| text == "a line");
+    assert_eq!((lines.len() as u64 + status.lost, status.batch_delay), (210, None));
+    assert!(alerts[0].starts_with("sink-unavailable"), "it works, so it receives the alert too");
 }
 
 #[tokio::test(start_paused = true)]
@@ -83,6 +85,7 @@ async fn a_restart_keeps_the_issue_open() {
     let router = setup.overflow().await;
     let before = issue(&router).await.expect("an issue");
     router.crash().await;
+    setup.archive.always(Response::Accept);
     let router = run(setup.router(Policy::new())).await;
     wait(890).await;
     assert_eq!(issue(&router).await.map(|issue| issue.episode), Some(before.episode));
@@ -100,4 +103,34 @@ async fn an_outage_after_drops_notifies_again_and_does_not_promise_to_keep_the_e
     assert_ne!(outage.episode, drops.episode);
     assert_eq!(failed_integration(&outage).map(|name| &**name), Some("archive"));
     assert!(outage.cause.contains("dropped") && !outage.remedy.contains("keeps"), "{outage:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn drops_escalate_only_while_they_continue() {
+    let (setup, pager) = (Setup::new(Response::Late(Duration::from_secs(20))), MockSink::new("pager"));
+    let router = setup.overflow().await;
+    let later = RouteSettings::new().with_escalate_after(Duration::from_mins(2));
+    let step =
+        Integration::new("pager", pager.clone(), Subscription::new([EventKind::Issue]).with_route_defaults(later));
+    router.handle.add(step).await.expect("a free name");
+    wait(300).await;
+    assert_eq!(pager.calls().len(), 0);
+    router.handle.publish((0..200).map(|_| setup.world.line("a line"))).await.expect("acknowledged");
+    wait(30).await;
+    assert_eq!(pager.calls().len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_with_an_unread_backlog_does_not_resolve_an_outage() {
+    let Setup { world, archive, .. } = Setup::new(Response::Fail(SinkErrorKind::Unauthorized));
+    let archive = || Integration::new("archive", archive.clone(), Subscription::new([EventKind::Log]));
+    let router = run(world.router().with_integration(archive())).await;
+    router.publish(world.line("a line")).await;
+    wait(5).await;
+    let before = issue(&router).await.expect("an issue");
+    router.crash().await;
+    world.bulk.fail_reads(2);
+    let router = run(world.router().with_integration(archive())).await;
+    wait(8).await;
+    assert_eq!(issue(&router).await.map(|issue| issue.episode), Some(before.episode));
 }

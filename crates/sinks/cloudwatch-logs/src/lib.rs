@@ -56,7 +56,7 @@
 //! - If one piece of a split line fails, the earlier pieces are sent again too.
 //! - If a 200 response has an incomplete body, all events count as delivered, including any that AWS has rejected.
 //! - A stream gets one request at a time, and up to 128 streams are written in parallel, within the default quotas of
-//!   AWS. A throttled request halves that number, and accepted ones restore it. After another failure no more requests start.
+//!   AWS. A failed request halves that number, and accepted ones restore it.
 //! - A log line can be stored after later ones of its stream during the search for an invalid event. CloudWatch sorts by
 //!   time, so this shows only between lines of the same millisecond.
 //! - The sink does not check whether a stream exists, but creates it when a request fails. Writing to existing streams

@@ -159,9 +159,10 @@ impl CloudWatchLogs {
         }
     }
 
-    /// Returns whether fewer parallel requests may be enough to avoid an error.
+    /// Returns whether other streams may succeed after an error. A few failures in a row lower the limit to one, which ends that.
     fn can_continue_after(&self, error: &SinkError) -> bool {
-        error.kind() == SinkErrorKind::Throttled && error.retry_after().is_none() && self.concurrency.limit() > 1
+        let is_temporary = matches!(error.kind(), SinkErrorKind::Throttled | SinkErrorKind::Unavailable);
+        is_temporary && error.retry_after().is_none() && self.concurrency.limit() > 1
     }
 
     /// Sends a request. If the stream is missing, creates it and sends the request again.
@@ -309,7 +310,10 @@ impl Sink for CloudWatchLogs {
             outcomes: Mutex::new(Outcomes::new(batch.len())),
         };
         let mut running = FuturesUnordered::new();
-        for stream in streams(batch) {
+        let mut streams = streams(batch);
+        // A stream that keeps failing would otherwise end each delivery before the others start.
+        streams.sort_by_key(|stream| batch[stream.items[0]].maybe_applied);
+        for stream in streams {
             while running.len() >= self.concurrency.limit() {
                 running.next().await;
             }

@@ -16,9 +16,9 @@ use crate::payload::Signal;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
-/// The most events of a call, and their size in memory: about five requests.
-const BATCH: usize = 10_000;
-const BATCH_BYTES: usize = 2 * 1024 * 1024;
+/// The most events of a call, and their size in memory: about three requests. Each further one costs 1.5 MB.
+const BATCH: usize = 6_000;
+const BATCH_BYTES: usize = 1_536 * 1024;
 /// One call for logs and metrics, so that they stay in order, and one for issues.
 const CONCURRENCY: usize = 2;
 

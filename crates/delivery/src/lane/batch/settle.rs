@@ -72,10 +72,14 @@ impl BatchLane {
         if let Some(last) = last_accepted {
             self.note_accepted(last, now);
         }
-        if !outcomes.is_answered || self.profile.has_strict_order() {
+        if !outcomes.is_answered {
             self.held_until = self.held_until.max(together);
         }
-        self.queue.put_back(failed);
+        if self.profile.has_strict_order() {
+            self.held_streams.hold(failed, &mut self.queue, now);
+        } else {
+            self.queue.put_back(failed);
+        }
         let again = self.judge(rejected, gate, now);
         self.queue.put_back(again);
         if self.cursor() != cursor {

@@ -7,6 +7,8 @@ use tidegate_event::{IssueEvent, Name, Reading, Severity, figure};
 
 /// The time without a drop that ends the problem.
 const QUIET: TimeDelta = TimeDelta::minutes(15);
+/// The time without a drop after which the issue no longer escalates.
+const PAUSE: TimeDelta = TimeDelta::minutes(1);
 
 /// Drops that are less than [`QUIET`] apart. The times are on the steady clock.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -15,22 +17,25 @@ pub(super) struct Drops {
     count: f64,
     pub(super) since: DateTime<Utc>,
     last: DateTime<Utc>,
+    /// Whether there was a drop within [`PAUSE`].
+    pub(super) is_ongoing: bool,
 }
 
 impl Drops {
     /// Continues an issue from before a restart; `None` if it is not about drops.
     pub(super) fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
         let reading = issue.evidence.iter().find(|reading| *reading.name == *DROPPED_EVENTS)?;
-        Some(Self { count: reading.value, since: issue.began_at(), last: now })
+        Some(Self { count: reading.value, since: issue.began_at(), last: now, is_ongoing: false })
     }
 
     /// Returns the drops after `count` further ones, which may be 0.
     pub(super) fn after(before: Option<Self>, count: u64, now: DateTime<Utc>) -> Option<Self> {
         if count == 0 {
-            return before.filter(|drops| now - drops.last < QUIET);
+            let drops = before.filter(|drops| now - drops.last < QUIET)?;
+            return Some(Self { is_ongoing: drops.is_ongoing && now - drops.last < PAUSE, ..drops });
         }
-        let before = before.unwrap_or(Self { count: 0.0, since: now, last: now });
-        Some(Self { count: before.count + count as f64, last: now, ..before })
+        let (earlier, since) = before.map_or((0.0, now), |drops| (drops.count, drops.since));
+        Some(Self { count: earlier + count as f64, since, last: now, is_ongoing: true })
     }
 
     pub(super) fn cause(&self) -> String {
@@ -42,8 +47,11 @@ impl Drops {
                       and the quota of its service, or send it less data. To bridge longer outages, raise `bulk_size`.";
         IssueDetails {
             severity: Severity::Error,
-            summary: format!("Integration {name} has dropped logs or metrics"),
-            cause: format!("{} tidegate drops the oldest when the backlog is too large or too old.", self.cause()),
+            summary: format!("Integration {name} fell behind, and may have dropped logs or metrics"),
+            cause: format!(
+                "The backlog was too large or too old. {} That can include data for other integrations.",
+                self.cause()
+            ),
             remedy: remedy.into(),
             evidence: self.evidence(),
         }

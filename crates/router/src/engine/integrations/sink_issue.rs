@@ -3,7 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::BatchLane;
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::internal::{TENANT_LABEL, as_replaced, with_source_labels};
+use tidegate_event::internal::{TENANT_LABEL, as_catching_up, as_replaced, with_source_labels};
 use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
 
 use super::drops::Drops;
@@ -104,6 +104,7 @@ pub(super) fn check(
             findings
         }
         (Report::Dropping(drops), _) => {
+            let key = if drops.is_ongoing { key } else { as_catching_up(key) };
             vec![(key.with_began_at(drops.since + clock_offset), Condition::Met(drops.details(name)))]
         }
         (_, Some(Report::Dropping(drops))) => vec![(key, drops.cleared(name))],

@@ -149,7 +149,8 @@ impl IntegrationState {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.alerts.waiting() + self.batch.as_ref().map_or(0, BatchLane::waiting) == 0
+        self.alerts.waiting() == 0
+            && self.batch.as_ref().is_none_or(|batch| batch.is_flushed() && !batch.has_unread_backlog())
     }
 
     /// Returns the position up to which the bulk log was read; `None` if the integration is unavailable.

@@ -42,7 +42,7 @@ async fn stores_events_of_many_nodes_in_order() {
         LogRecord { resource: node(number % 30), ..line(number, after) }
     }));
     let client = client(&mock).with_delay(Duration::from_millis(1));
-    let outcomes = sink(&client).deliver(&batch).await.expect("outcomes");
+    let outcomes = builder(&client).with_streams(4).build().expect("a sink").deliver(&batch).await.expect("outcomes");
     assert!(outcomes.iter().all(is_accepted));
     assert_eq!((mock.complaints(), mock.streams().len(), client.most_parallel()), (Vec::new(), 30, 4));
     for number in 0..30 {

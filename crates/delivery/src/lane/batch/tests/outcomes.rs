@@ -218,3 +218,29 @@ fn what_may_have_been_attempted_before_a_restart_may_have_been_applied() {
     let flags: Vec<bool> = rig.sent().batch.iter().map(|item| item.maybe_applied).collect();
     assert_eq!(flags, [true, true, false], "the third came after the start");
 }
+
+#[test]
+fn strict_order_holds_only_the_node_of_a_failed_line() {
+    let profile = Profile::new("archive").with_batch(9).with_strict_order();
+    let mut rig = Rig::with(profile, Policy::new().with_linger(Duration::ZERO));
+    let offer = |rig: &mut Rig, texts: [&str; 2]| {
+        let lines = texts.map(|text| {
+            let mut line = sample::log(text);
+            line.resource.node = Some(text[..1].into());
+            event(line)
+        });
+        for batch in EventBatch::divide(lines) {
+            rig.lane.offer_batch(rig.lane.position(), batch, rig.now);
+        }
+    };
+    offer(&mut rig, ["a1", "b1"]);
+    let first = rig.sent();
+    offer(&mut rig, ["a2", "b2"]);
+    rig.settle(&first, Ok(vec![Outcome::Failed(failure(Unavailable)), Outcome::Accepted(None)]));
+    offer(&mut rig, ["b3", "a3"]);
+    let healthy = rig.sent();
+    assert_eq!(healthy.said(), ["b2", "b3"]);
+    rig.accept(&healthy);
+    rig.pass(1_000);
+    assert_eq!(rig.sent().said(), ["a1", "a2", "a3"]);
+}
