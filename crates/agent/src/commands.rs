@@ -81,14 +81,13 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
     let context = Context::new(registry, screen.clone());
     let name = command.name();
     let is_agent = matches!(command, Command::Run(_) | Command::Demo | Command::Simulate(_));
-    let result = match logging::start(&errors, &command) {
+    let started = logging::start(&errors, &command);
+    if let Some(hint) = hint::of(&command) {
+        errors.print(logging::report(Level::WARN, hint));
+    }
+    let result = match started {
         Err(message) => Err(Failure::Variable(message)),
-        Ok(()) => {
-            if let Some(hint) = hint::of(&command) {
-                errors.print(logging::report(Level::WARN, hint));
-            }
-            dispatch(command, &context).await
-        }
+        Ok(()) => dispatch(command, &context).await,
     };
     screen.set_status(None);
     let code = result.as_ref().map_or_else(Failure::code, |_| ExitCode::SUCCESS);

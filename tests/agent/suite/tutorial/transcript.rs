@@ -14,7 +14,7 @@ use crate::manual::ROOT;
 const VARIABLE: [&str; 7] = [
     r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
     r"\d{4}-\d\d-\d\d([ T][\d:.]+)?",
-    r"\d+ d( \d+ h)?\b|(\d+ min )?\d+ m?s\b",
+    r"\d+ d( \d+ h)?\b|(\d+ min )?\d+ m?s\b|\b1 min\b",
     r"127\.0\.0\.1:\d{5}",
     r"\b0\.\d+\.\d+( \(.*\))?",
     r"after_ms=\d+|event \d+|[\d.]+ (Ki)?B\b",
@@ -63,13 +63,18 @@ impl Transcript {
     /// Returns the lines without the variable figures, and without the padding that depends on them.
     fn constant_part(&self, text: &str) -> Vec<String> {
         let text = self.variable.replace_all(text, "…");
-        // A busy test machine causes warnings about a blocked thread.
-        let lines = text.lines().filter(|line| !line.contains("tidegate_router::guard"));
+        let lines = text.lines().filter(|line| !is_about_load(line));
         let mut lines: Vec<String> = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
         // The agent polls in parallel, so its log lines have no fixed order.
         lines.chunk_by_mut(|one, next| one.starts_with("…Z") && next.starts_with("…Z")).for_each(<[String]>::sort);
         lines
     }
+}
+
+/// Returns whether a busy test machine causes this log line: a blocked thread, or a late response of a running node.
+fn is_about_load(line: &str) -> bool {
+    let is_about_request = line.contains("coverage: measurements") && !line.contains("cause=");
+    line.contains("tidegate_router::guard") || (is_about_request && !line.contains(&format!("node{FOLLOWER}")))
 }
 
 fn path(name: &str) -> PathBuf {

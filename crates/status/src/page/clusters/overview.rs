@@ -53,8 +53,8 @@ impl Overview {
             let details = reader.details(Some(name), parts, pending);
             cards.push(Card { strip: Strip::new(&details.figures.uptime, now), incident, details });
         }
-        cards.sort_by_key(|Card { details, .. }| {
-            (details.verdict.state != State::Problem, details.verdict.state == State::Healthy)
+        cards.sort_by_key(|card| {
+            (Reverse(card.worst_issue().map(|issue| issue.severity)), card.details.verdict.state == State::Healthy)
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
     }

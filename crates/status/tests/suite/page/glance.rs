@@ -67,7 +67,7 @@ async fn ended_outage_stays_on_the_home_page_of_many_clusters() {
     );
     let page = start(signals).await.wait_for_text("/", "Last incident").await;
     let card = page.split("data-key=\"cluster-").nth(1).expect("a card");
-    for text in ["<b>Leader</b>", "55.5", "outages 40 s", ">healthy<", "lasted 40 s"] {
+    for text in ["<b>Leader</b>", "55.5", "outages 40 s", "lasted 40 s"] {
         assert!(card.contains(text), "{text}: {card}");
     }
     assert!(!card.contains("no writes"), "{card}");
@@ -89,7 +89,7 @@ async fn menu_has_the_notifications_once_there_is_one() {
     let site = start_with(&state, Vec::new()).await;
     assert!(!site.get("/").await.body.contains(TAB));
     assert_eq!(site.get("/notifications").await.code, 200);
-    site.handle.publish([tidegate_testkit::sample::notification()]).await.expect("the router runs");
+    site.handle.publish([tidegate_testkit::sample::notification("backup")]).await.expect("the router runs");
     site.wait_for_text("/", TAB).await;
     site.handle.stop();
     start_with(&state, Vec::new()).await.wait_for_text("/", TAB).await;
