@@ -349,7 +349,7 @@ describe("10,000 alerts that form no groups", () => {
 });
 
 visit(direct, "a chart shows the value under a finger", async (page) => {
-  await page.getByRole("link", { name: "Cluster orders has" }).first().click();
+  await page.locator(".cards").getByRole("link", { name: "orders", exact: true }).click();
   // The dead node has no current value, and its random port can sort it first.
   const chart = page.locator(".trend:not(.old)").getByRole("img", { name: /^memory: / }).first();
   const box = (await chart.boundingBox()) ?? assert.fail("no chart");
