@@ -16,7 +16,7 @@ use crate::payload::Signal;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
-/// The most events of a call, and their size in memory: about three requests. Each further one costs 1.5 MB.
+/// The most events of a call, and their size in memory: about three requests.
 const BATCH: usize = 6_000;
 const BATCH_BYTES: usize = 1_536 * 1024;
 /// One call for logs and metrics, so that they stay in order, and one for issues.
