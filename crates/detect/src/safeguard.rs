@@ -17,6 +17,7 @@ pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
     before.lone_leader != after.lone_leader
         || before.former_lone_leader != after.former_lone_leader
         || before.last_copies() != after.last_copies()
+        || has_running_copy(before) != has_running_copy(after)
 }
 
 /// Returns the advice about the members, the dead seeds and the outdated addresses; `None` if all may start.
@@ -75,10 +76,22 @@ fn replacement(state: &ClusterState, issue: &IssueKey) -> Option<String> {
             join(advice, for_copies(state, node_names(issue)))
         }
         (ClusterConsensus::KIND, _, None) => for_members(state),
-        (ClusterConsensus::UNAVAILABLE, ..) if state.leaders.len() < 2 => for_copies(state, node_names(issue))
-            .map(|advice| format!("{advice} To end the outage, check only the other nodes: {STATUS}.")),
+        (ClusterConsensus::UNAVAILABLE, ..) if state.leaders.len() < 2 => for_outage(state, issue),
         _ => None,
     }
+}
+
+/// A running node with lost events takes part in the next election, and the side that loses it truncates its log.
+fn for_outage(state: &ClusterState, issue: &IssueKey) -> Option<String> {
+    if has_running_copy(state) {
+        return for_copies(state, state.last_copies()).map(|advice| format!("{START_NO_NODE} {advice}"));
+    }
+    for_copies(state, node_names(issue))
+        .map(|advice| format!("{advice} To end the outage, check only the other nodes: {STATUS}."))
+}
+
+fn has_running_copy(state: &ClusterState) -> bool {
+    state.last_copies().into_iter().filter_map(|name| state.resolve(name)).any(|node| !node.is_down())
 }
 
 pub(crate) fn for_lone_leader(state: &ClusterState) -> Option<String> {

@@ -54,6 +54,11 @@ fn following_a_remedy_ends_no_writes_and_erases_no_last_copy() {
     check_seeds(few_or_all(0..2, 0..40), life::Story::with_hidden_cause, &life::remedies::play);
 }
 
+#[test]
+fn the_remedy_for_an_outage_erases_nothing_while_the_last_copy_runs() {
+    check_seeds(451..452, life::Story::with_hidden_cause, &life::remedies::play);
+}
+
 fn check_seeds<P: Debug>(default: Range<u32>, new_plan: fn(u32) -> P, judge: &impl AsyncFn(&P, bool) -> Judgement) {
     let seeds = std::env::var("SEEDS").map_or(default, |range| {
         let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
