@@ -156,6 +156,13 @@ fn accepts_the_configuration_files_of_0702b26b() {
     assert_eq!(check_samples("0702b26b", &[("kurrentdb-password", "changeit")], &variables), 16);
 }
 
+#[test]
+fn accepts_the_configuration_files_of_85abf3e0() {
+    let variables =
+        [("KURRENTDB_PASSWORD", "changeit"), ("READ_MODEL_DB", "postgres://tidegate:s3cret@db1.example/orders")];
+    assert_eq!(check_samples("85abf3e0", &[("node-token", "s3cret-of-the-nodes")], &variables), 16);
+}
+
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
 fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");

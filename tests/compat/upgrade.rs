@@ -24,6 +24,7 @@ mod commit_0702b26b;
 mod commit_232e2cba;
 mod commit_367728cf;
 mod commit_85464003;
+mod commit_85abf3e0;
 mod commit_e0c869f2;
 
 /// The addresses are part of the state: with others, the agent would find a new destination and new nodes.
