@@ -4,7 +4,7 @@ use tidegate_testkit::kurrentdb::{Cluster, Version};
 use tidegate_testkit::server::{Server, text};
 
 use crate::common::site::Site;
-use crate::common::{Ended, assert_contains, run};
+use crate::common::{ClosedPort, Ended, assert_contains, run};
 
 #[test]
 fn all_commands_report_an_invalid_file_in_the_same_way() {
@@ -57,10 +57,11 @@ fn check_describes_a_valid_file() {
 
 #[test]
 fn probe_fails_if_a_node_cannot_be_read() {
-    let free_port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
+    let port = ClosedPort::new();
     let site = Site::new(&format!(
-        "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"http://{free_port}\"]\nphysical_cores = 4\n\n\
+        "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"{}\"]\nphysical_cores = 4\n\n\
          [[integration]]\nname = \"ops\"\nsink = \"console\"\n",
+        port.url()
     ));
     let Ended { code, stdout, stderr } = site.run(&["check", "--probe"]);
     assert_eq!(code, Some(1), "{stdout}");
