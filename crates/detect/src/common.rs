@@ -61,6 +61,8 @@ macro_rules! common_settings {
         }
 
         #[doc = concat!("Sets after how long without data the state is unknown. Default: ", $stale_after, ".")]
+        ///
+        /// The detector waits for one and a half of the source's usual intervals if that is longer.
         pub fn with_stale_after(mut self, stale_after: std::time::Duration) -> Self {
             self.$($field).+.stale_after = stale_after;
             self

@@ -9,6 +9,7 @@ use tidegate_event::{
     ClusterState, ClusterViews, Event, IssueEvent, IssueKey, Name, Presence, Resource, Sample, Severity, Signal,
 };
 
+use crate::cadence::Cadence;
 use crate::cluster::{derive_state, samples};
 use crate::figure::duration;
 use crate::internal::waiting_to_close;
@@ -70,7 +71,7 @@ const BRIEF: i64 = 5_000;
 /// The cluster has warnings about its monitoring, such as a size in doubt, or a configuration that differs from the cluster.
 ///
 /// An issue opens after two rounds in a row with a fault, and closes after a round without one. After 100 s without
-/// gossip the state is unknown, and counting starts again.
+/// gossip, or one and a half intervals of a slower source, the state is unknown, and counting starts again.
 ///
 /// While the cluster is unavailable, an issue opens only once the outage has lasted as long as a fault must. The other nodes
 /// take seconds to detect a failure, so the node that causes an outage would otherwise open just before the outage itself.
@@ -170,10 +171,10 @@ impl ClusterConsensus {
             }
             tracked.advance(times).then(|| {
                 tracked.clear_unknown();
-                tracked.state.assess(&round, &self.settings, times.at)
+                (tracked.state.assess(&round, &self.settings, times.at), tracked.cadence)
             })
         });
-        let Some(assessed) = assessed else { return };
+        let Some((assessed, cadence)) = assessed else { return };
         let (check, timing) = (&assessed.check, assessed.timing);
         // A new start gives a node the time of a restart again.
         for node in &assessed.restarted {
@@ -190,7 +191,7 @@ impl ClusterConsensus {
             let condition = match verdict {
                 SubjectHealth::Bad(details) => {
                     let opening = self.opening(&subject, &assessed, &round.state);
-                    let is_open = self.add_bad(&subject, &details, at, opening);
+                    let is_open = self.add_bad(&subject, &details, at, opening, cadence);
                     let is_held = assessed.is_converging && opening.may_converge;
                     (is_open && !is_held).then_some(Condition::Met(details))
                 }
@@ -337,9 +338,18 @@ impl ClusterConsensus {
     }
 
     /// Counts a round with a fault. Returns whether the subject has an issue.
-    fn add_bad(&mut self, subject: &Resource, details: &IssueDetails, at: DateTime<Utc>, opening: Opening) -> bool {
+    fn add_bad(
+        &mut self,
+        subject: &Resource,
+        details: &IssueDetails,
+        at: DateTime<Utc>,
+        opening: Opening,
+        cadence: Cadence,
+    ) -> bool {
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
+            // A subject exists only during a fault, which is too short to learn the interval.
+            tracked.cadence = cadence;
             tracked.clear_unknown();
             tracked.state.details = Some(Box::new(details.clone()));
             tracked.state.is_brief = opening.may_converge && tracked.state.lasted(times.at) < BRIEF;

@@ -8,6 +8,7 @@ mod progress;
 mod result;
 mod scope;
 mod signals;
+mod silence;
 #[cfg(test)]
 mod tests;
 mod tracker;

@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, Sample, Signal};
 
 use crate::figure::duration;
+use crate::pair::{LASTING, Term};
 use crate::resources::Resources;
 use crate::{BlindSpot, Detector, Finding, Inputs};
 use volume::{ForecastChange, Rules, Volume};
@@ -69,11 +70,10 @@ impl DiskFullSoon {
             return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
         let at = sample.at.timestamp_millis();
-        let value = sample.value();
+        let term = Term::of(sample);
         let verdict = self.volumes.update(&sample.resource, at, |volume, times| {
             let pair = &mut volume.state.pair;
-            let quotient =
-                if is_used { pair.numerator(value, at, times.stale_after) } else { pair.denominator(value, at) }?;
+            let quotient = if is_used { pair.numerator(term, LASTING) } else { pair.denominator(term) }?;
             volume.advance(times).then(|| volume.measure(&self.rules, quotient, at))
         });
         match verdict {
@@ -139,7 +139,7 @@ impl Detector for DiskFullSoon {
 const POINTS_PER_LINE: u32 = 10;
 /// The free space in bytes below which a volume counts as full: KurrentDB exits if there is no room for the next chunk of
 /// its log.
-const CHUNK: f64 = (256 << 20) as f64;
+pub const CHUNK: f64 = (256 << 20) as f64;
 /// The used share from which a volume counts as full: no growth is then no recovery.
 const FULL: f64 = 0.98;
 /// The maximum ratio of `window` to `min_data`. It limits the averages of a volume to 480.

@@ -5,6 +5,7 @@ use tidegate_event::internal::{Kind, as_replaced, set_within_limit};
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
 pub use crate::by_cluster::ByCluster;
+pub use crate::cadence::Cadence;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
 use crate::compose::GONE;
@@ -15,10 +16,11 @@ pub use crate::consumer_reading::{
     ProjectionReading, SubscriptionReading, Unlinked,
 };
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
+pub use crate::disk_full::CHUNK;
 pub use crate::essentials::Essentials;
 pub use crate::inputs::markers;
 pub use crate::kinds::metrics::*;
-pub use crate::kinds::payloads::{Advice, Deployment, Restarts};
+pub use crate::kinds::payloads::{Advice, Deployment, Restarts, ServerFigures, ServerMemory, Usage};
 pub use crate::lagging::{LagIncident, LagNote};
 pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};

@@ -62,6 +62,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod by_cluster;
+mod cadence;
 mod clock;
 mod cluster;
 mod common;

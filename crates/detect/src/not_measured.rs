@@ -24,6 +24,14 @@ pub struct NotMeasured {
     losses: Resources<Loss>,
 }
 
+/// The payload of [`COVERAGE_LOST`].
+#[derive(Debug, PartialEq)]
+struct LostCoverage {
+    lost: Vec<CoverageLine>,
+    /// The milliseconds for which a source has been silent.
+    silent_for: Option<i64>,
+}
+
 /// The samples in a row with a loss.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Loss(Sequence);
@@ -39,7 +47,9 @@ impl State for Loss {
 }
 
 impl NotMeasured {
-    /// Adds lost coverage to [`Threshold::not_measured`]. It opens after the same time, and is at most a warning.
+    /// Adds lost coverage to [`Threshold::not_measured`]. It opens after the same time.
+    ///
+    /// It is at most a warning, unless a source has stopped sending data.
     pub fn new(nodes: Threshold) -> Self {
         // The coverage limits the number of clusters.
         Self { losses: Resources::new(NOT_MEASURED, nodes.stale_after, usize::MAX), nodes }
@@ -47,7 +57,7 @@ impl NotMeasured {
 
     fn observe_loss(&mut self, sample: &Sample) -> Option<Condition> {
         let resource = &sample.resource;
-        let lost: &Vec<CoverageLine> = sample.payload()?;
+        let LostCoverage { lost, silent_for } = sample.payload()?;
         if lost.is_empty() {
             let was_open = self.losses.get(resource)?.is_open();
             self.losses.remove(resource);
@@ -58,17 +68,27 @@ impl NotMeasured {
         self.losses.update(resource, sample.at.timestamp_millis(), |loss, times| {
             loss.advance(times);
             loss.clear_unknown();
+            if let Some(silence) = silent_for.filter(|silence| *silence >= span.milliseconds) {
+                loss.open(times.at - silence);
+            }
             (loss.is_open() || loss.state.0.extend(times.at, span))
                 .then(|| loss.open(loss.state.0.began_at().unwrap_or(times.at)))
         })?;
-        Some(Condition::Met(details(resource, lost, self.nodes.severity.min(Severity::Warning))))
+        let severity =
+            if silent_for.is_some() { self.nodes.severity } else { self.nodes.severity.min(Severity::Warning) };
+        Some(Condition::Met(details(resource, lost, severity)))
     }
 }
 
 /// Returns the sample of [`COVERAGE_LOST`] for the coverage of a cluster or machine.
-pub(crate) fn loss_sample(resource: &Resource, lines: &[CoverageLine], at: DateTime<Utc>) -> Sample {
+pub(crate) fn loss_sample(
+    resource: &Resource,
+    lines: &[CoverageLine],
+    silent_for: Option<i64>,
+    at: DateTime<Utc>,
+) -> Sample {
     let lost: Vec<CoverageLine> = lines.iter().filter(|line| line.is_lost).cloned().collect();
-    Sample::carrying(COVERAGE_LOST, resource.clone(), lost, at)
+    Sample::carrying(COVERAGE_LOST, resource.clone(), LostCoverage { lost, silent_for }, at)
 }
 
 fn details(resource: &Resource, lost: &[CoverageLine], severity: Severity) -> IssueDetails {

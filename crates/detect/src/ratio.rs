@@ -1,20 +1,15 @@
-use std::time::Duration;
-
 use foldhash::fast::FixedState;
 use indexmap::IndexMap;
 use tidegate_event::{Event, Name, Resource, Sample, Signal};
 
-use crate::pair::Pair;
+use crate::pair::{LASTING, Pair, Term};
 
-/// How long a denominator is valid.
-const KEEP: Duration = Duration::from_mins(1);
 /// The maximum number of resources for each ratio.
 const MAX_RESOURCES: usize = 100_000;
 
 /// Computes the metrics `tidegate.core_load`, `tidegate.disk_usage` and `tidegate.memory_usage` from raw measurements.
 ///
-/// They are the values that the standard detectors compare with their limits: samples of one measurement have the same
-/// time, and a denominator is valid for 60 s. Labels are ignored. The unit is `1`.
+/// They are the values that the standard detectors compare with their limits. The unit is `1`.
 #[derive(Debug, Clone)]
 #[doc(hidden)]
 pub struct Ratios {
@@ -67,11 +62,9 @@ impl Rule {
         if !is_numerator && *sample.name != *self.denominator {
             return None;
         }
-        let at = sample.at.timestamp_millis();
-        let keep = i64::try_from(KEEP.as_millis()).unwrap_or(i64::MAX);
         let pair = self.pair(&sample.resource)?;
         let quotient =
-            if is_numerator { pair.numerator(sample.value(), at, keep) } else { pair.denominator(sample.value(), at) }?;
+            if is_numerator { pair.numerator(Term::of(sample), LASTING) } else { pair.denominator(Term::of(sample)) }?;
         Sample::new(self.name.clone(), sample.resource.clone(), quotient.value, self.unit.clone(), sample.at).ok()
     }
 
@@ -135,10 +128,11 @@ mod tests {
     }
 
     #[test]
-    fn needs_a_recent_valid_denominator() {
+    fn needs_a_valid_denominator() {
         assert_eq!(ratios(&[sample("system.load.1m", 3.0, 0)]), []);
         assert_eq!(ratios(&[sample("system.cpu.physical.count", 0.0, 0), sample("system.load.1m", 3.0, 0)]), []);
-        assert_eq!(ratios(&[sample("system.cpu.physical.count", 4.0, 0), sample("system.load.1m", 3.0, 61)]), []);
+        let sent_once = ratios(&[sample("system.cpu.physical.count", 4.0, 0), sample("system.load.1m", 3.0, 600)]);
+        assert_eq!(sent_once, [("tidegate.core_load".to_owned(), 0.75, "1".to_owned())]);
     }
 
     #[test]

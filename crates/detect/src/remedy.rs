@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use foldhash::HashSet;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use tidegate_event::internal::Part;
 use tidegate_event::{Labels, Name, Resource, Sample};
 
 /// The metric that is 1 if a node is polled over TLS, and 0 otherwise.
@@ -147,7 +148,7 @@ impl<'a> Target<'a> {
 
     /// Returns the part of the resource, such as a mount point, as a word for a shell.
     pub(crate) fn part(&self) -> Option<String> {
-        self.resource.part.as_deref().map(shell_word)
+        self.resource.part.as_deref().map(Part::mount_point).map(shell_word)
     }
 
     /// Returns the command that posts to `path` on the node.

@@ -76,8 +76,8 @@ impl ReplicationLag {
     /// Closes the issues of nodes that have left the cluster.
     fn close_departed(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
         let ClusterRound { views, state, .. } = round;
-        let silent_since = views.at.timestamp_millis() - to_ms(self.settings.stale_after());
-        for resource in self.nodes.open_and_silent(&views.resource, silent_since) {
+        let silence = to_ms(self.settings.stale_after());
+        for resource in self.nodes.open_and_silent(&views.resource, views.at.timestamp_millis(), silence) {
             let node = state.nodes.iter().find(|node| node.is_polled() && Some(&node.name) == resource.node.as_ref());
             let cause = match node.map(|node| node.presence) {
                 None => "The node is no longer monitored.",

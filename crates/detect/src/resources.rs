@@ -4,9 +4,10 @@ use std::cell::LazyCell;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::set_within_limit;
+use tidegate_event::internal::{METRICS_PART, set_within_limit};
 use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Signal};
 
+use crate::cadence::Cadence;
 use crate::clock::{NEXT_TICK, Order, Pause, step_back, to_ms};
 use crate::list::Entries;
 use crate::tracker::{Gap, Subject, Tracker};
@@ -72,6 +73,7 @@ pub(crate) struct Tracked<T> {
     /// The time of the last measurement.
     last: Option<i64>,
     pause: Pause,
+    pub(crate) cadence: Cadence,
     /// When the last measurement was received, by the clock of the ticks.
     received_at: i64,
     /// Boxed, because there are many resources and few have a problem.
@@ -214,9 +216,10 @@ impl<T: State> Resources<T> {
         self.is_full = false;
     }
 
-    /// Returns the resources with an open issue that `resource` covers and that were not measured since `time`, sorted.
-    pub(crate) fn open_and_silent(&self, resource: &Resource, time: i64) -> Vec<Resource> {
-        let is_silent = |tracked: &Tracked<T>| tracked.is_open() && tracked.received_at < time;
+    /// Returns the resources with an open issue that `resource` covers and that have had no data for `silence`, sorted.
+    pub(crate) fn open_and_silent(&self, resource: &Resource, now: i64, silence: i64) -> Vec<Resource> {
+        let is_silent =
+            |tracked: &Tracked<T>| tracked.is_open() && tracked.received_at < now - tracked.cadence.timeout(silence);
         self.tracker.select(resource, |other, tracked| resource.covers(other) && is_silent(tracked))
     }
 
@@ -240,6 +243,11 @@ impl<T: State> Resources<T> {
     /// Processes the signals that have the same meaning for all detectors.
     pub(crate) fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         self.tracker.observe(signal, &self.kind, findings);
+        if let Signal::Gap { resource, why } = signal
+            && resource.part.as_deref() == Some(METRICS_PART)
+        {
+            self.keep_unlisted(&resource.without_part(), why, findings);
+        }
     }
 
     /// Sets the time, and reports silent resources as unknown with the reason `why`, or closes them if they are unlisted.
@@ -258,7 +266,7 @@ impl<T: State> Resources<T> {
             }
             // The clock may have been set back: silence then counts from now.
             tracked.received_at = tracked.received_at.min(now);
-            let stale_at = tracked.received_at + self.stale_after + 1;
+            let stale_at = tracked.received_at + tracked.cadence.timeout(self.stale_after) + 1;
             let forgotten_at = if tracked.is_open() { i64::MAX } else { tracked.received_at + FORGET_AFTER + 1 };
             if now >= forgotten_at {
                 return None;
@@ -298,10 +306,15 @@ impl<T: State> Tracked<T> {
             *last += pause;
             self.state.skip(pause);
         }
+        let step = self.last.map(|last| times.at - last).filter(|step| *step > 0);
         match Order::between(self.last, times.at, times.stale_after) {
             Order::Old => return false,
             Order::Next => {}
+            Order::Reset if step.is_some_and(|step| step <= self.cadence.timeout(times.stale_after)) => {}
             Order::Reset => self.state.reset(),
+        }
+        if let Some(step) = step {
+            self.cadence.add(step);
         }
         self.last = Some(times.at);
         self.received_at = times.received_at;

@@ -6,6 +6,7 @@ use tidegate_event::figure::{bytes, number};
 use crate::clock::to_ms;
 use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, percent};
 use crate::kinds::metrics::INODE_USAGE;
+use crate::kinds::payloads::ServerMemory;
 use crate::list;
 use crate::log::StateSize;
 use crate::not_measured::NotMeasured;
@@ -79,12 +80,13 @@ impl Threshold {
     /// Returns the settings of `core-load`: the one-minute load average per physical core. Opens above 2.0 at once,
     /// closes after 5 minutes below 2.0. Severity: warning.
     pub fn core_load() -> ThresholdBuilder {
-        let measure = Measure::ratio("tidegate.core_load", "system.load.1m", "system.cpu.physical.count", "1");
+        let measure = Measure::of_capacity("tidegate.core_load", "system.load.1m", "system.cpu.physical.count", "1");
         Self::builder("core-load", measure, Rule::at_once(2.0))
             .with_close(Rule::consistently(2.0, CLOSE_AFTER))
             .with_wording(CoreLoad)
             .with_remedy(
-                "Run `top` on the node to find what causes the load. If it persists, move to a larger instance.",
+                "Run `top` on the node to find what causes the load. If it persists, move to a larger instance, and \
+                 update `physical_cores` if you have set it.",
             )
     }
 
@@ -93,8 +95,9 @@ impl Threshold {
     ///
     /// The same limits apply to the inodes of the volume, if its source reports them.
     pub fn disk_usage() -> ThresholdBuilder {
-        let measure = Measure::ratio("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By")
-            .with_second_share(INODE_USAGE);
+        let measure =
+            Measure::of_capacity("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By")
+                .with_second_share(INODE_USAGE);
         Self::builder("disk-usage", measure, Rule::consistently(0.80, Duration::from_mins(2)).with_samples(4))
             .with_close(Rule::at_once(0.80))
             .with_critical(0.90)
@@ -103,8 +106,9 @@ impl Threshold {
             .with_refinements(Refinements { remedies: &[(INODE_USAGE, volume::free_inodes)], ..Refinements::default() })
             .with_command(|target| {
                 format!(
-                    "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or start a scavenge (`POST \
-                     /admin/scavenge`). Otherwise move to a larger disk. KurrentDB exits when less than 256 MiB are free.",
+                    "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or move to a larger \
+                     disk. If the database is on this volume, a scavenge can free space (`POST /admin/scavenge`), and \
+                     KurrentDB exits when less than 256 MiB are free.",
                     target.part().as_deref().unwrap_or("/")
                 )
             })
@@ -113,13 +117,14 @@ impl Threshold {
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5
     /// minutes below 90 %. Severity: warning, critical from 95 %.
     pub fn memory_usage() -> ThresholdBuilder {
-        let measure = Measure::ratio("tidegate.memory_usage", "system.memory.used", "system.memory.total", "By");
+        let measure = Measure::of_capacity("tidegate.memory_usage", "system.memory.used", "system.memory.total", "By");
         Self::builder("memory-usage", measure, Rule::at_once(0.90))
             .with_close(Rule::consistently(0.90, CLOSE_AFTER))
             .with_critical(0.95)
             .with_wording(Usage { subject: memory, state: "used" })
             .with_remedy(
-                "Run `top` on the node to find what uses the memory. If it persists, move to a larger instance.",
+                "Run `top` on the node to find what uses the memory. If it persists, move to a larger instance or \
+                 raise the container's limit, and update `physical_memory` if you have set it.",
             )
     }
 }
@@ -158,7 +163,11 @@ struct Usage {
 }
 
 fn memory(resource: &Resource) -> String {
-    format!("Memory{}", on(resource))
+    match resource.part.as_deref() {
+        Some(ServerMemory::CONTAINER) => format!("Container memory{}", on(&resource.without_part())),
+        Some(ServerMemory::MACHINE) => format!("Machine memory{}", on(&resource.without_part())),
+        _ => format!("Memory{}", on(resource)),
+    }
 }
 
 impl Wording for Usage {

@@ -40,6 +40,12 @@ impl BlindSpot {
         Self { why: why.into(), unknown_metric: None, is_at_limit: false, scopes: Vec::new() }
     }
 
+    /// Returns whether the detector receives data, but ignores some of it.
+    #[doc(hidden)]
+    pub fn ignores_data(&self) -> bool {
+        self.is_at_limit || !self.scopes.is_empty()
+    }
+
     /// Sets the metric that has had no sample.
     pub fn with_unknown_metric(self, metric: impl Into<Name>) -> Self {
         Self { unknown_metric: Some(metric.into()), ..self }

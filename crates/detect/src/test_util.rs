@@ -108,3 +108,9 @@ pub(crate) fn pending(detector: &impl Detector) -> Vec<Resource> {
     assert_eq!(detector.pending(&Resource::new().with_cluster("billing")), []);
     detector.pending(&cluster()).into_iter().map(|issue| issue.resource).collect()
 }
+
+/// Returns whether a step between measurements is too long, unless two of the last four were about as long, or the only one.
+pub(crate) fn is_gap(step: i64, earlier: &[i64], stale_after: i64) -> bool {
+    let similar = earlier.iter().rev().take(4).filter(|earlier| 2 * step <= 3 * **earlier).count();
+    step > stale_after && similar < earlier.len().clamp(1, 2)
+}

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
@@ -10,9 +11,9 @@ use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::kinds::payloads::Restarts;
 use crate::list::List;
-use crate::pair::Quotient;
+use crate::pair::{Defect, Quotient, Term};
 use crate::remedy::Remedy;
-use crate::resources::{Resources, Tracked};
+use crate::resources::{LeftOut, Resources, Tracked};
 use crate::scope::Parts;
 use crate::sequence::Rules;
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
@@ -46,6 +47,7 @@ const SPIKE: i64 = 60_000;
 /// - **Missing data**: without a measurement for `stale_after`, or after a [`Gap`](Signal::Gap), the state is unknown,
 ///   and consecutive samples are counted again. It never closes an issue. The time is that of the ticks, so a source
 ///   with a wrong clock does not count as silent.
+/// - **Slow sources**: if one and a half of a series' usual intervals are longer than `stale_after`, they replace it.
 /// - **Order**: a sample that is not newer than the last one is ignored, unless the ticks show that the clock was set
 ///   back. If it is older by more than `stale_after` or 10 minutes, the source's clock was set back, and counting starts again.
 /// - **Invalid values**: a ratio with a negative numerator, or a denominator that is not positive, is ignored.
@@ -79,6 +81,8 @@ pub struct Threshold {
     parts: Parts,
     /// The common denominator of each cluster.
     common: HashMap<Option<Name>, f64>,
+    /// The resources whose samples give no reliable ratio, by the reason.
+    defects: BTreeMap<Defect, LeftOut>,
 }
 
 impl Threshold {
@@ -126,6 +130,7 @@ impl Threshold {
         let Some(resource) = self.measure.resource(sample, &mut self.parts) else { return };
         let at = sample.at.timestamp_millis();
         let common = if self.common.is_empty() { None } else { self.common.get(&sample.resource.cluster).copied() };
+        let now = self.series.now();
         let measured = self.series.update(&resource, at, |series, times| {
             if matches!(part, Part::Reason | Part::Date) {
                 series.state.explain(self.measure.reason(sample));
@@ -137,13 +142,18 @@ impl Threshold {
                 series.state.set_reporter(sample.resource.node.as_ref());
             }
             if let Some(denominator) = common {
-                series.state.pair.denominator(denominator, at);
+                series.state.pair.denominator(Term::new(denominator, at));
             }
             if !series.is_open() {
                 series.state.history.take_if(|history| history.may_be_other_task(at));
             }
             let value = self.refinements.apply(sample.value(), at, &mut series.state.history);
-            let mut quotient = part.complete(&mut series.state.pair, value, at, times.stale_after)?;
+            let quotient =
+                part.complete(&mut series.state.pair, sample, value, self.measure.validity(times.stale_after));
+            if let Some(defect) = series.state.pair.defect() {
+                self.defects.entry(defect).or_default().add(&resource, now.unwrap_or(at));
+            }
+            let mut quotient = quotient?;
             if !series.advance(times) {
                 return None;
             }
@@ -176,8 +186,8 @@ impl Threshold {
     /// Stores the denominator of a cluster, and closes issues whose numerator is no longer reported.
     fn common_denominator(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
         let cluster = Resource { cluster: sample.resource.cluster.clone(), ..Resource::new() };
-        let before = sample.at.timestamp_millis() - to_ms(self.stale_after) / 2;
-        for resource in self.series.open_and_silent(&cluster, before) {
+        let silence = to_ms(self.stale_after) / 2;
+        for resource in self.series.open_and_silent(&cluster, sample.at.timestamp_millis(), silence) {
             let low = format!("The {} is no longer reported; only high values are.", self.subject);
             let cause = self.series.unlisted(&resource).unwrap_or(&low);
             findings.push(self.series.close_gone(&resource, cause, sample.at));
@@ -287,6 +297,7 @@ impl Detector for Threshold {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || format!("The {} has not been measured for {}.", self.subject, duration(self.stale_after));
         self.series.tick(now, why, findings);
+        self.defects.values_mut().for_each(|resources| resources.expire(now.timestamp_millis()));
     }
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
@@ -305,7 +316,8 @@ impl Detector for Threshold {
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {
-        self.series.blind_spot()
+        let describe = |(defect, resources): (&Defect, &LeftOut)| resources.because(self.measure.describe(*defect)?);
+        self.series.blind_spot().or_else(|| self.defects.iter().find_map(describe))
     }
 
     fn save_progress(&self) -> Option<String> {

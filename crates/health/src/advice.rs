@@ -1,8 +1,10 @@
 //! Advice on a cluster. It opens no issue. The limits are those of Kurrent's best practices.
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::CHUNK;
+use tidegate_event::figure::bytes;
 use tidegate_event::text;
-use tidegate_router::ClusterFigures;
+use tidegate_router::{ClusterFigures, VolumeFigures};
 
 use crate::consumers::Consumer;
 use crate::facts;
@@ -15,7 +17,8 @@ const FULL_WITHIN: f64 = 30.0;
 
 pub(crate) fn list(figures: &ClusterFigures, projections: &[Consumer], now: DateTime<Utc>) -> Vec<String> {
     let own = [filling_volume(figures), cpu(figures), cache(figures), scavenge(figures, now), stopped(projections)];
-    figures.advice.iter().map(|advice| sentence(advice)).chain(own.into_iter().flatten()).collect()
+    let of_source = figures.advice.iter().map(|advice| sentence(advice));
+    no_room_for_chunk(figures).into_iter().chain(of_source).chain(own.into_iter().flatten()).collect()
 }
 
 /// Capitalizes the advice of a source.
@@ -27,17 +30,36 @@ pub(crate) fn sentence(advice: &str) -> String {
 fn filling_volume(figures: &ClusterFigures) -> Option<String> {
     let days = facts::days_until_full(figures).filter(|days| *days < FULL_WITHIN)?;
     let volume = figures.volumes.iter().find(|volume| volume.days_until_full == Some(days))?;
-    let node = volume.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+    let remedy = if volume.is_database {
+        "Enlarge it, or scavenge."
+    } else {
+        "Enlarge it, or scavenge if the database is on it."
+    };
     Some(format!(
-        "At its recent growth, {}{node} will be full in {}. Enlarge it, or scavenge.",
-        volume.name,
+        "At its recent growth, {} will be full in {}. {remedy}",
+        facts::volume_name(volume),
         facts::days(days)
     ))
 }
 
+/// A small volume can lack this room while it is far below the threshold of `disk-usage`.
+fn no_room_for_chunk(figures: &ClusterFigures) -> Option<String> {
+    let is_short = |volume: &&VolumeFigures| volume.current && volume.is_database && volume.free < CHUNK;
+    let name = |volume| format!("{} ({} free)", facts::volume_name(volume), bytes(volume.free));
+    let names: Vec<String> = figures.volumes.iter().filter(is_short).map(name).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "The database volume has no room for the next chunk of 256 MiB, and KurrentDB exits when it needs one. Enlarge {}.",
+            names.join(", ")
+        )
+    })
+}
+
 fn cpu(figures: &ClusterFigures) -> Option<String> {
     let percent = figures.cpu_usage.filter(|usage| *usage > HIGH_CPU)? * 100.0;
-    Some(format!("A node uses {percent:.0} % of its CPU. If it stays above 80 %, add cores."))
+    Some(format!(
+        "A node uses {percent:.0} % of its CPU. If it stays above 80 %, add cores, and update `physical_cores` if you have set it."
+    ))
 }
 
 fn cache(figures: &ClusterFigures) -> Option<String> {
@@ -64,8 +86,6 @@ fn stopped(projections: &[Consumer]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_router::VolumeFigures;
-
     use super::*;
 
     fn advice(cpu: f64, hits: f64, days_until_full: f64, days_without_scavenge: i64) -> Vec<String> {
@@ -78,6 +98,17 @@ mod tests {
         figures.stream_cache_hits = Some(hits);
         figures.watched_since = Some(DateTime::UNIX_EPOCH);
         list(&figures, &[], DateTime::UNIX_EPOCH + TimeDelta::days(days_without_scavenge))
+    }
+
+    #[test]
+    fn only_the_database_volume_needs_room_for_a_chunk() {
+        for (is_database, free, warnings) in [(true, CHUNK - 1.0, 1), (true, CHUNK, 0), (false, 1.0, 0)] {
+            let mut volume = VolumeFigures::default();
+            (volume.current, volume.is_database, volume.free) = (true, is_database, free);
+            let mut figures = ClusterFigures::default();
+            figures.volumes = vec![volume];
+            assert_eq!(list(&figures, &[], DateTime::UNIX_EPOCH).len(), warnings, "{is_database} {free}");
+        }
     }
 
     #[test]

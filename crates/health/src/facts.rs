@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::figure::bytes;
-use tidegate_router::ClusterFigures;
+use tidegate_router::{ClusterFigures, VolumeFigures};
 
 /// A figure with its title.
 #[derive(Debug)]
@@ -52,6 +52,11 @@ pub(crate) fn days_until_full(figures: &ClusterFigures) -> Option<f64> {
     figures.volumes.iter().filter(|volume| volume.current).filter_map(|volume| volume.days_until_full).reduce(f64::min)
 }
 
+/// Names a volume with its node: `/data on db1:2113`.
+pub(crate) fn volume_name(volume: &VolumeFigures) -> String {
+    volume.node.as_ref().map_or_else(|| volume.name.to_string(), |node| format!("{} on {node}", volume.name))
+}
+
 fn writes(figures: &ClusterFigures) -> Option<String> {
     let events = figures
         .events_per_second
@@ -62,9 +67,9 @@ fn writes(figures: &ClusterFigures) -> Option<String> {
 }
 
 fn free_space(figures: &ClusterFigures) -> Option<String> {
-    let least = figures.volumes.iter().filter(|volume| volume.current).map(|volume| volume.free).reduce(f64::min)?;
+    let least = figures.volumes.iter().filter(|volume| volume.current).min_by(|a, b| a.free.total_cmp(&b.free))?;
     let forecast = days_until_full(figures).map(|left| format!(", a volume is full in {}", days(left)));
-    Some(bytes(least) + &forecast.unwrap_or_default())
+    Some(format!("{} ({}){}", bytes(least.free), volume_name(least), forecast.unwrap_or_default()))
 }
 
 fn expiry(at: DateTime<Utc>, now: DateTime<Utc>) -> String {

@@ -180,8 +180,8 @@ impl HealthReport {
 
     fn row(&self, node: &Node) -> [String; 6] {
         let reading = |metric: &str| {
-            let sample = &node.readings.iter().find(|latest| latest.current && *latest.sample.name == *metric)?.sample;
-            Some(format::value(sample))
+            let current = node.readings.iter().filter(|latest| latest.current && *latest.sample.name == *metric);
+            current.map(|latest| &latest.sample).max_by(|a, b| a.value().total_cmp(&b.value())).map(format::value)
         };
         let volumes = self.details.figures.volumes.iter().filter(|volume| volume.current && volume.node == node.name);
         let fullest = volumes.min_by(|a, b| (a.free / a.size).total_cmp(&(b.free / b.size)));
@@ -191,7 +191,7 @@ impl HealthReport {
             node.version.as_deref().map(str::to_owned),
             reading("tidegate.replication_lag"),
             reading("tidegate.memory_usage"),
-            fullest.map(|volume| format!("{} of {}", bytes(volume.free), bytes(volume.size))),
+            fullest.map(|volume| format!("{} of {} ({})", bytes(volume.free), bytes(volume.size), volume.name)),
         ];
         cells.map(|cell| line(cell.as_deref().unwrap_or("-")))
     }
@@ -205,7 +205,7 @@ impl fmt::Display for HealthReport {
         self.write_nodes(f)?;
         writeln!(f)?;
         for fact in facts::list(figures, self.now) {
-            writeln!(f, "{}: {}", fact.title, fact.text)?;
+            writeln!(f, "{}: {}", fact.title, line(&fact.text))?;
         }
         for (title, consumers) in [("Projections", projections), ("Subscriptions", subscriptions)] {
             if !consumers.is_empty() {

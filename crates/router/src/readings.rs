@@ -348,6 +348,10 @@ impl Readings {
         }
     }
 
+    pub(crate) fn set_database_volumes(&self, node: &Resource, names: Vec<Name>) {
+        self.lock().clusters.set_database_volumes(node, names);
+    }
+
     pub(crate) fn recent_lines(&self) -> MutexGuard<'_, RecentLines> {
         self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -4,6 +4,7 @@ use tidegate_event::Name;
 use tidegate_event::internal::{Need, Shortage, Supply};
 
 use super::kinds::Kinds;
+use super::silence::{Arrivals, Silence};
 
 /// The time of a report that its source does not repeat.
 pub(super) const LASTING: i64 = i64::MAX;
@@ -21,12 +22,14 @@ pub(super) struct Part {
 }
 
 /// The reports of one source.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Feed {
     pub(super) source: Name,
     /// The kinds that need them, also from before the start.
     pub(super) kinds: Kinds,
     pub(super) entries: Vec<Entry>,
+    pub(super) arrivals: Option<Arrivals>,
+    pub(super) silence: Option<Box<Silence>>,
 }
 
 #[derive(Debug)]
@@ -57,13 +60,18 @@ impl Part {
     pub(super) fn restore(&mut self, source: Name, watched: Kinds, lost: Kinds) {
         self.watched = self.watched.union(watched);
         self.lost = self.lost.union(lost);
-        self.add_feed(Feed { source, kinds: watched, entries: Vec::new() });
+        self.add_feed(Feed { source, kinds: watched, ..Feed::default() });
     }
 
     /// Records a report. Returns whether it differs from the last one.
     pub(super) fn set(&mut self, source: &Name, new: Entry) -> bool {
         let Some(feed) = self.feeds.iter_mut().find(|feed| feed.source == *source) else {
-            self.add_feed(Feed { source: source.clone(), kinds: Kinds::needing(new.need), entries: vec![new] });
+            self.add_feed(Feed {
+                source: source.clone(),
+                kinds: Kinds::needing(new.need),
+                entries: vec![new],
+                ..Feed::default()
+            });
             return true;
         };
         if let Some(entry) = feed.entries.iter_mut().find(|entry| entry.need == new.need) {
@@ -89,8 +97,7 @@ impl Part {
 
     /// Returns the best supply of all sources.
     pub(super) fn supply(&self, need: Need) -> Option<&Supply> {
-        let supplies = self.entries().filter(|entry| entry.need == need).map(|entry| &entry.supply);
-        supplies.min_by_key(|supply| supply.shortage())
+        self.feeds.iter().filter_map(|feed| feed.supply(need)).min_by_key(|supply| supply.shortage())
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry> {
@@ -106,6 +113,13 @@ impl Part {
     fn add_feed(&mut self, feed: Feed) {
         self.feeds.reserve_exact(1);
         self.feeds.push(feed);
+    }
+}
+
+impl Feed {
+    fn supply(&self, need: Need) -> Option<&Supply> {
+        let entry = self.entries.iter().find(|entry| entry.need == need)?;
+        Some(self.silence.as_ref().and_then(|silence| silence.replace(entry)).unwrap_or(&entry.supply))
     }
 }
 

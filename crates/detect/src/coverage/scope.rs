@@ -26,6 +26,10 @@ pub(super) struct Scope {
     /// Whether a source has reported a loss again since the last tick.
     pub(super) is_loss_confirmed: bool,
     pub(super) outage: Option<Outage>,
+    /// The regular interval of a source that polls more often during a fault; otherwise 0.
+    pub(super) gossip_interval: i64,
+    /// How long a source has been silent.
+    pub(super) silent_for: Option<i64>,
 }
 
 /// The states of a cluster in which the last reports of its source are out of date.
@@ -119,6 +123,7 @@ impl Scope {
             self.is_past_startup = true;
             self.has_changed = true;
         }
+        self.check_silence(now);
         let ended = self.parts.iter().filter(|(resource, part)| self.has_ended(resource, part, now));
         let ended: Vec<Resource> = ended.map(|(resource, _)| resource.clone()).collect();
         self.remove(|resource| ended.binary_search(resource).is_ok());
@@ -136,6 +141,10 @@ impl Scope {
     }
 
     fn has_ended(&self, resource: &Resource, part: &Part, now: i64) -> bool {
+        // Its removal would resolve the issue.
+        if part.feeds.iter().any(|feed| feed.silence.is_some()) {
+            return false;
+        }
         let last = part.entries().map(|entry| entry.reported_at).max();
         if resource.node.is_some()
             && resource.part.is_some()

@@ -2,6 +2,8 @@
 //!
 //! Ordinary samples, gaps and gossip show most of it, also for custom sources. For the rest, sources send a [`Supply`].
 
+use std::time::Duration;
+
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{
     Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, Need, SUPPLY, Shortage, Supply,
@@ -16,11 +18,12 @@ use super::part::{Entry, LASTING, Role};
 use super::result::scope_of;
 use super::scope::{Outage, SILENCE};
 use super::tracker::CoverageTracker;
-use crate::ClusterRound;
+use crate::clock::to_ms;
 use crate::kinds::metrics::{
     METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VolumeFault,
 };
 use crate::log::is_from_database;
+use crate::{ClusterConsensus, ClusterRound};
 
 const VOLUMES: Need = Need::Machine(Machine::Volumes);
 
@@ -100,7 +103,15 @@ impl CoverageTracker {
         let resource = &sample.resource;
         match &*sample.name {
             "system.cpu.physical.count" => self.measured(resource, Machine::Cores),
-            "system.load.1m" => self.measured(resource, Machine::Load),
+            "system.load.1m" => {
+                self.require_cores(resource);
+                self.measured(resource, Machine::Load);
+            }
+            ClusterConsensus::INTERVAL_METRIC => {
+                if let Some(scope) = self.scope(resource) {
+                    scope.gossip_interval = Duration::try_from_secs_f64(sample.value()).map_or(0, to_ms);
+                }
+            }
             "system.memory.used" => self.measured(resource, Machine::Memory),
             "system.filesystem.used" => {
                 self.measured(&resource.without_part(), Machine::Volumes);
@@ -124,10 +135,14 @@ impl CoverageTracker {
             TARGET_FAILING_REASON => {
                 self.inputs.fail(Input::Endpoint, resource, &format!("cannot read the target: {}", reason(sample)));
             }
-            METRICS_MISSING if sample.value() == 0.0 => match resource.part {
-                Some(_) => self.inputs.restore(Input::Endpoint, resource),
-                None => self.inputs.restore_part(Input::Samples, resource, METRICS_PART),
-            },
+            METRICS_MISSING => {
+                self.add_arrival(&resource.without_part());
+                match resource.part {
+                    _ if sample.value() != 0.0 => {}
+                    Some(_) => self.inputs.restore(Input::Endpoint, resource),
+                    None => self.inputs.restore_part(Input::Samples, resource, METRICS_PART),
+                }
+            }
             METRICS_MISSING_REASON if resource.part.is_some() => {
                 self.inputs.fail(Input::Endpoint, resource, reason(sample));
                 self.failing_agent(&resource.without_part(), reason(sample));
@@ -145,6 +160,29 @@ impl CoverageTracker {
     fn measured(&mut self, node: &Resource, figure: Machine) {
         self.inputs.restore_part(Input::Samples, node, part_of(figure));
         self.set(node, Need::Machine(figure), Supply::Available);
+        self.add_arrival(node);
+    }
+
+    /// Records the time of a gossip round or a measurement. Machines without a cluster can end at any time.
+    fn add_arrival(&mut self, resource: &Resource) {
+        let (source, now) = (self.source.clone(), self.now());
+        if let Some(scope) = self.scope(resource).filter(|_| resource.cluster.is_some()) {
+            scope.add_arrival(&source, resource, now);
+        }
+    }
+
+    /// Reports a node that sends its load a second time, although no source has sent or explained its cores.
+    fn require_cores(&mut self, node: &Resource) {
+        let [cores, load] = [Machine::Cores, Machine::Load].map(Need::Machine);
+        if self.supply(node, cores).is_none() && self.supply(node, load) == Some(&Supply::Available) {
+            let (reason, fix) = ("the number of cores is unknown", "send `system.cpu.physical.count` with the load");
+            self.inputs.fail(
+                Input::Samples,
+                &node.clone().with_part(part_of(Machine::Cores)),
+                &format!("{reason}; {fix}"),
+            );
+            self.set(node, cores, Shortage::Off.because(reason, fix));
+        }
     }
 
     /// Processes a supply that a source has sent.
@@ -251,17 +289,19 @@ impl CoverageTracker {
             () if has_response => Some(Outage::NoLeader),
             () => Some(Outage::NoResponse),
         };
-        let source = self.source.clone();
+        let (source, now) = (self.source.clone(), self.now());
         if let Some(scope) = self.scope(&views.resource) {
             let nodes: Vec<_> = state.nodes.iter().map(|node| (&node.name, role(node))).collect();
             scope.set_nodes(&views.resource, &nodes);
             scope.set_outage(&source, outage);
+            scope.excuse(|_, role| !has_response || matches!(role, Role::Down | Role::Unreachable), now);
         }
         let supply = match refusal {
             Some(error) => Shortage::Interrupted.because(&format!("cannot read /gossip: {error}"), ""),
             None => Supply::Available,
         };
         self.set(&views.resource, Need::Gossip, supply);
+        self.add_arrival(&views.resource);
         if let Some(leader) = state.leader().filter(|leader| !leader.is_polled()) {
             self.lose_leader(&views.resource, leader);
         }

@@ -35,7 +35,7 @@ pub struct CoverageTracker {
     /// The kinds whose detectors have panicked.
     failed: Kinds,
     /// The kinds whose detectors ignore resources of a cluster or machine.
-    limited: BTreeMap<Resource, Kinds>,
+    limited: BTreeMap<Resource, Vec<(&'static str, Supply)>>,
     /// The rules and custom detectors that lack data.
     blind_rules: Vec<CoverageLine>,
     scopes: IndexMap<Resource, Assessed, FixedState>,
@@ -106,18 +106,22 @@ impl CoverageTracker {
     /// Removes the missing data of a source that was removed or replaced.
     pub fn remove_source(&mut self, source: &Name) {
         self.missing.remove(source);
+        self.scopes.values_mut().for_each(|one| one.scope.remove_arrivals(source));
     }
 
     /// Sets the blind spots of all detectors, each with its kind and its text.
     pub fn set_blind_spots<'a>(&mut self, spots: impl Iterator<Item = (&'a Name, &'a BlindSpot, &'a str)>) {
-        let mut limited: BTreeMap<Resource, Kinds> = BTreeMap::new();
+        let mut limited: BTreeMap<Resource, Vec<_>> = BTreeMap::new();
         self.blind_rules.clear();
         for (name, spot, why) in spots {
             match Kind::named(name)
                 .filter(|kind| self.enabled.contains(kind) && !kind.needs.is_empty() && !spot.scopes.is_empty())
             {
                 Some(kind) => {
-                    spot.scopes.iter().for_each(|scope| limited.entry(scope.clone()).or_default().set(kind, true));
+                    let supply = supply_at(spot);
+                    for scope in &spot.scopes {
+                        limited.entry(scope.clone()).or_default().push((kind.name, supply.clone()));
+                    }
                 }
                 None => CoverageLine::new(CoverageState::NotWatched, name, why, "").merge_into(&mut self.blind_rules),
             }
@@ -143,6 +147,7 @@ impl CoverageTracker {
     pub fn set_unavailable(&mut self, source: &Name) {
         let supply = Shortage::Interrupted.because(&format!("the source {source} is unavailable"), "");
         for Assessed { scope, .. } in self.scopes.values_mut() {
+            scope.excuse(|name, _| name == source, self.elapsed);
             for part in scope.parts.values_mut() {
                 scope.has_changed |= part.interrupt(source, &supply, |_| true);
             }
@@ -244,9 +249,8 @@ impl CoverageTracker {
             Shortage::NotApplicable.because("the detector is turned off", "")
         } else if self.failed.contains(kind) {
             Shortage::Interrupted.because("the detector has failed", "restart the agent")
-        } else if self.limited.get(name).is_some_and(|kinds| kinds.contains(kind)) {
-            let reason = "the detector has reached its limit, and ignores further resources";
-            Shortage::Missing.because(reason, "divide the clusters among more agents")
+        } else if let Some((_, supply)) = self.limited.get(name).into_iter().flatten().find(|one| one.0 == kind.name) {
+            supply.clone()
         } else {
             Supply::Available
         }
@@ -260,14 +264,24 @@ impl Assessed {
         let is_confirmed = std::mem::take(&mut self.scope.is_loss_confirmed);
         if self.lines.iter().any(|line| line.is_lost) {
             self.is_cleared = false;
-            return is_confirmed.then(|| loss_sample(name, &self.lines, now));
+            return is_confirmed.then(|| loss_sample(name, &self.lines, self.scope.silent_for, now));
         }
         // After a start, a saved loss has no line until its node responds.
         if self.is_cleared || self.scope.parts.values().any(|part| !part.lost.is_empty()) {
             return None;
         }
         self.is_cleared = true;
-        Some(loss_sample(name, &[], now))
+        Some(loss_sample(name, &[], None, now))
+    }
+}
+
+/// Returns the supply where a detector ignores resources.
+fn supply_at(spot: &BlindSpot) -> Supply {
+    if spot.is_at_limit {
+        let reason = "the detector has reached its limit, and ignores further resources";
+        Shortage::Missing.because(reason, "divide the clusters among more agents")
+    } else {
+        Shortage::Partial.because(spot.why.trim_end_matches('.'), "")
     }
 }
 

@@ -50,8 +50,9 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
 pub(super) fn remedy(target: &Target<'_>) -> String {
     let volume = target.part().map(|volume| format!(" {volume}")).unwrap_or_default();
     format!(
-        "Find what fills the disk on {} (`du -xhd1{volume}`): KurrentDB exits when less than 256 MiB are free. To free \
-         space, remove unneeded data, move to a larger disk, or start a scavenge while there is room for it: `{}`",
+        "Find what fills the disk on {} (`du -xhd1{volume}`). Remove unneeded data, or move to a larger disk. If the \
+         database is on this volume, KurrentDB exits when less than 256 MiB are free, so start a scavenge while there is \
+         room for it: `{}`",
         target.node(),
         target.scavenge()
     )

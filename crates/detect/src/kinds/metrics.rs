@@ -47,7 +47,7 @@ pub const SINGLE_GC_PAUSE: &str = "kurrentdb.gc_pause_single";
 /// A long pause that an election has followed.
 pub const GC_PAUSE_BEFORE_ELECTION: &str = "kurrentdb.gc_pause_before_election_seconds";
 /// The used share of the inodes of a volume.
-pub(crate) const INODE_USAGE: &str = "system.filesystem.inode_usage";
+pub const INODE_USAGE: &str = "system.filesystem.inode_usage";
 /// The start of the `reason` of `system.filesystem.missing_reason` for a volume that has turned read-only.
 pub(crate) const VOLUME_READ_ONLY: &str = "the filesystem is read-only";
 /// The start of that reason for a volume that hangs or returns errors.

@@ -1,4 +1,4 @@
-//! The resources that a detector has ignored at its limit.
+//! The resources that a detector has ignored, for example at its limit.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,12 @@ impl LeftOut {
     pub(crate) fn blind_spot(&self) -> Option<BlindSpot> {
         let why =
             "It ignores further resources, so their problems open no issue. Divide the clusters among more agents.";
+        self.because(why).map(|spot| BlindSpot { is_at_limit: true, ..spot })
+    }
+
+    /// Returns the blind spot with this reason, if there are any resources.
+    pub(crate) fn because(&self, why: impl Into<String>) -> Option<BlindSpot> {
         let scopes: Vec<Resource> = self.0.keys().cloned().collect();
-        (!scopes.is_empty()).then(|| BlindSpot { is_at_limit: true, scopes, ..BlindSpot::new(why) })
+        (!scopes.is_empty()).then(|| BlindSpot { scopes, ..BlindSpot::new(why) })
     }
 }

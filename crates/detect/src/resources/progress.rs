@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::Resource;
 
 use super::{FORGET_AFTER, Resources, State, Tracked};
+use crate::cadence::Cadence;
 use crate::clock::{NEXT_TICK, Pause};
 
 /// A resource is not saved if its last measurement is older than this, in milliseconds. With frequent restarts, it would never
@@ -25,6 +26,8 @@ struct Saved<R, T> {
     resource: R,
     last: i64,
     pause: Pause,
+    #[serde(default)]
+    cadence: Cadence,
     is_open: bool,
     state: T,
 }
@@ -36,8 +39,15 @@ impl<T: State + Serialize + DeserializeOwned> Resources<T> {
         let mut resources = Vec::new();
         for (resource, tracked) in self.tracker.iter().filter(|(_, tracked)| tracked.state.has_progress()) {
             let Some(last) = tracked.last.filter(|last| *last >= oldest) else { continue };
-            let Tracked { pause, state, .. } = tracked;
-            resources.push(Saved { resource, last, pause: *pause, is_open: tracked.is_open(), state });
+            let Tracked { pause, cadence, state, .. } = tracked;
+            resources.push(Saved {
+                resource,
+                last,
+                pause: *pause,
+                cadence: *cadence,
+                is_open: tracked.is_open(),
+                state,
+            });
         }
         if resources.is_empty() {
             return None;
@@ -59,6 +69,7 @@ impl<T: State + Serialize + DeserializeOwned> Resources<T> {
             self.tracker.update(&saved.resource, |tracked| {
                 tracked.state.restore(saved.state);
                 tracked.last = Some(saved.last);
+                tracked.cadence = saved.cadence;
                 // Without the pause, the next measurement follows missing data.
                 tracked.pause = if saved.pause.is_too_long() { Pause::default() } else { saved.pause };
             });

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{Resource, Sample};
 
-use super::{Resources, State};
+use super::{Resources, State, Tracked};
 use crate::list::List;
 use crate::{Condition, Finding};
 
@@ -24,7 +24,7 @@ impl<T: State> Resources<T> {
         let Some(entries) = list.read(&mut self.entries, sample) else { return };
         let cause = list.cause(sample);
         if list.entry.is_none() {
-            if self.get(&sample.resource).is_some_and(super::Tracked::is_open) {
+            if self.get(&sample.resource).is_some_and(Tracked::is_open) {
                 findings.push(self.close_gone(&sample.resource, cause, sample.at));
             }
             return;
@@ -39,6 +39,21 @@ impl<T: State> Resources<T> {
                 } else if tracked.problem_mut().unlisted.replace(cause).is_none() {
                     tracked.received_at = received_at;
                 }
+            });
+        }
+    }
+
+    /// Restarts the wait of the unlisted subjects of a node whose metrics cannot be read.
+    ///
+    /// A host source does not list a volume that only the server measures, and the server exits when that is full.
+    pub(super) fn keep_unlisted(&mut self, node: &Resource, why: &str, findings: &mut Vec<Finding>) {
+        let now = self.now();
+        let is_affected =
+            |other: &Resource, tracked: &Tracked<T>| node.covers(other) && tracked.problem().unlisted.is_some();
+        for resource in self.tracker.select(node, is_affected) {
+            self.tracker.update(&resource, |tracked| {
+                tracked.received_at = now.unwrap_or(tracked.received_at);
+                findings.extend(tracked.mark_unknown(&self.kind, &resource, why, now));
             });
         }
     }

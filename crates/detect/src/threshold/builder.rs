@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use foldhash::HashMap;
@@ -184,6 +185,7 @@ impl ThresholdBuilder {
             series: Resources::new(self.kind, self.common.stale_after, self.max_series),
             parts: Parts::default(),
             common: HashMap::default(),
+            defects: BTreeMap::new(),
         })
     }
 

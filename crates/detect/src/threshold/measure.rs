@@ -2,7 +2,7 @@ use std::borrow::Cow;
 
 use tidegate_event::{Name, Reading, Resource, Sample};
 
-use crate::pair::{Pair, Quotient};
+use crate::pair::{Defect, LASTING, Pair, Quotient, Term};
 use crate::scope::{Parts, Scope};
 
 const DAY: f64 = 86_400.0;
@@ -40,6 +40,8 @@ struct Ratio {
     numerator: Name,
     denominator: Name,
     unit: Name,
+    /// Whether the denominator is valid until the next one.
+    is_capacity: bool,
 }
 
 impl Measure {
@@ -60,15 +62,29 @@ impl Measure {
         }
     }
 
-    /// Uses the ratio of two metrics, both measured in `unit`. `name` names the ratio in the evidence. A denominator is
-    /// valid for the detector's `stale_after`.
+    /// Uses the ratio of two metrics, both measured in `unit`. `name` names the ratio in the evidence.
+    ///
+    /// The two samples of a measurement can come in any order. A denominator that comes less often is valid for the
+    /// detector's `stale_after`.
     pub fn ratio(
         name: impl Into<Name>,
         numerator: impl Into<Name>,
         denominator: impl Into<Name>,
         unit: impl Into<Name>,
     ) -> Self {
-        let ratio = Ratio { numerator: numerator.into(), denominator: denominator.into(), unit: unit.into() };
+        let ratio = Ratio {
+            numerator: numerator.into(),
+            denominator: denominator.into(),
+            unit: unit.into(),
+            is_capacity: false,
+        };
+        Self { ratio: Some(ratio), ..Self::value(name, "1") }
+    }
+
+    /// Like [`ratio`](Self::ratio), with a denominator that is valid until the next one, such as the size of a disk.
+    pub(crate) fn of_capacity(name: &str, used: &str, capacity: &str, unit: &str) -> Self {
+        let ratio =
+            Ratio { numerator: used.into(), denominator: capacity.into(), unit: unit.into(), is_capacity: true };
         Self { ratio: Some(ratio), ..Self::value(name, "1") }
     }
 
@@ -133,6 +149,26 @@ impl Measure {
 
     pub(super) fn second_share(&self) -> Option<&Name> {
         self.second_share.as_ref()
+    }
+
+    /// Returns the milliseconds for which a denominator is valid.
+    pub(super) fn validity(&self, stale_after: i64) -> i64 {
+        if self.ratio.as_ref().is_some_and(|ratio| ratio.is_capacity) { LASTING } else { stale_after }
+    }
+
+    /// Returns a defect and its fix in sentences; `None` if the coverage reports it.
+    pub(super) fn describe(&self, defect: Defect) -> Option<String> {
+        let Ratio { numerator, denominator, .. } = self.ratio.as_ref().filter(|_| self.common.is_none())?;
+        match defect {
+            Defect::NoDenominator if **denominator == *"system.cpu.physical.count" => None,
+            Defect::NoDenominator => Some(format!(
+                "Samples of `{numerator}` have no current `{denominator}`. Send both in each measurement, for the same resource."
+            )),
+            Defect::Ambiguous => Some(format!(
+                "Several series of `{numerator}` differ only by a label, so some are ignored. Give each its own resource, with \
+                 `Resource::with_part`."
+            )),
+        }
     }
 
     pub(super) fn has_replacement(&self) -> bool {
@@ -208,7 +244,7 @@ impl Measure {
             ];
         }
         let mut evidence = vec![Reading::new(self.name.clone(), quotient.value, self.unit.clone()).with_limit(limit)];
-        if let Some(Ratio { numerator, denominator, unit }) = &self.ratio {
+        if let Some(Ratio { numerator, denominator, unit, .. }) = &self.ratio {
             evidence.push(Reading::new(numerator.clone(), quotient.numerator, unit.clone()));
             evidence.push(Reading::new(denominator.clone(), quotient.denominator, unit.clone()));
         }
@@ -238,12 +274,16 @@ pub(super) enum Part {
 impl Part {
     /// Adds a sample. Returns the value to compare, if it is complete. Times are in milliseconds.
     #[inline]
-    pub(super) fn complete(self, pair: &mut Pair, value: f64, at: i64, keep: i64) -> Option<Quotient> {
+    pub(super) fn complete(self, pair: &mut Pair, sample: &Sample, value: f64, keep: i64) -> Option<Quotient> {
         match self {
             Self::Whole | Self::Replacement => Some(Quotient { value, numerator: value, denominator: 1.0 }),
-            Self::Date => Some(Quotient { value: at as f64 / 1_000.0 - value, numerator: value, denominator: 1.0 }),
-            Self::Numerator => pair.numerator(value, at, keep),
-            Self::Denominator => pair.denominator(value, at),
+            Self::Date => Some(Quotient {
+                value: sample.at.timestamp_millis() as f64 / 1_000.0 - value,
+                numerator: value,
+                denominator: 1.0,
+            }),
+            Self::Numerator => pair.numerator(Term::of(sample), keep),
+            Self::Denominator => pair.denominator(Term::of(sample)),
             Self::Common | Self::Reason | Self::SecondShare => None,
         }
     }

@@ -20,6 +20,14 @@ pub enum Part {
 }
 
 impl Part {
+    /// Follows the path of the database volume if a host source measures another volume at that path.
+    pub const DATABASE_SUFFIX: &str = " (database)";
+
+    /// Returns the path in the part of a volume.
+    pub fn mount_point(part: &str) -> &str {
+        part.strip_suffix(Self::DATABASE_SUFFIX).unwrap_or(part)
+    }
+
     /// Returns the names of its labels.
     pub fn names(self) -> &'static [&'static str] {
         match self {
@@ -55,7 +63,7 @@ impl Part {
                 (part.strip_prefix("projection ").or_else(of_partition), None)
             }
             Self::Subscription => part.strip_prefix("subscription ").and_then(|rest| rest.split_once(" on ")).unzip(),
-            Self::Volume => (Some(part), None),
+            Self::Volume => (Some(Self::mount_point(part)), None),
         };
         self.names().iter().copied().zip(first.into_iter().chain(second))
     }
@@ -76,6 +84,7 @@ mod tests {
             ("connector-failed", "connector kafka", "connector=kafka"),
             ("consumer-lagging", "consumer search", "consumer=search"),
             ("disk-full-soon", "/data", "volume=/data"),
+            ("disk-usage", "/ (database)", "volume=/"),
             ("my-rule", "projection totals", ""),
         ] {
             let labels = IssueKey::new(kind, Resource::new().with_part(part)).label_view(None);

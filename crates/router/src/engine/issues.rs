@@ -6,6 +6,7 @@ mod blind_spots;
 mod catalog;
 mod coverage;
 mod detectors;
+mod fallback;
 mod labels;
 mod orphans;
 mod progress;
@@ -43,6 +44,7 @@ pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
 use self::detectors::{Detectors, Panic};
+use self::fallback::Fallback;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
 use self::refusal_issue::RefusalIssue;
@@ -66,6 +68,7 @@ pub(super) struct Issues {
     /// The findings that the ledger has not seen yet.
     findings: Vec<Finding>,
     ratios: Ratios,
+    fallback: Fallback,
     readings: Readings,
     alerts: Alerts,
     refusal_issue: RefusalIssue,
@@ -139,6 +142,7 @@ impl Issues {
             detected: Arc::clone(&handle.detected),
             findings: Vec::new(),
             ratios: Ratios::standard(),
+            fallback: Fallback::default(),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),
@@ -261,6 +265,15 @@ impl Issues {
             Signal::Event(Event::Metric(sample)) if sample.payload::<Deployment>().is_some() => {
                 self.ledger.observe(sample);
             }
+            Signal::Event(Event::Metric(sample)) => {
+                if let Some(figures) = sample.payload() {
+                    self.take_server_figures(sample, figures, &mut effects);
+                } else {
+                    self.fallback.observe(sample, || self.clock.now());
+                    self.observe(signal, ratios, &mut effects);
+                }
+            }
+            Signal::Gap { resource, .. } if self.fallback.fills(resource, self.clock.now()) => {}
             Signal::Event(Event::Issue(issue)) => {
                 self.refused += 1;
                 tracing::warn!(
@@ -276,6 +289,7 @@ impl Issues {
             }
             Signal::Retired { resource, why } => {
                 self.observe(signal, ratios, &mut effects);
+                self.fallback.remove(resource);
                 self.retire(resource, why, &mut effects);
             }
             Signal::Event(_) | Signal::Views(_) | Signal::Gap { .. } => self.observe(signal, ratios, &mut effects),
@@ -331,6 +345,7 @@ impl Issues {
         if !is_catching_up {
             self.check_blind_spots(now);
             self.check_coverage(now);
+            self.fallback.expire(now);
         }
         self.apply_findings(&mut effects);
         effects.events.extend(self.ledger.tick(now));
@@ -398,14 +413,19 @@ impl Issues {
         self.catalog.raised.contains(key.kind()) && self.ledger.find(key).is_none()
     }
 
-    /// Closes issues for a person. Their detectors forget them, so that only a new measurement opens them again.
-    pub(super) fn close_stale(&mut self, issues: &[IssueEvent], author: &str) -> Effects {
+    /// Removes issues from their detectors, so that only a new measurement opens them again.
+    fn forget_issues(&mut self, issues: &[IssueEvent]) {
         self.call_detectors(None, |detector, _| {
             let kind = Name::from(detector.kind());
             for issue in issues.iter().filter(|issue| *issue.key.kind() == kind) {
                 detector.forget_issue(issue);
             }
         });
+    }
+
+    /// Closes issues for a person.
+    pub(super) fn close_stale(&mut self, issues: &[IssueEvent], author: &str) -> Effects {
+        self.forget_issues(issues);
         let cause = |issue: &IssueEvent| {
             if is_permanent(&issue.key) {
                 format!("Closed by {author}.")

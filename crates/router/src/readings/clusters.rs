@@ -95,6 +95,12 @@ impl Clusters {
         }
     }
 
+    pub(super) fn set_database_volumes(&mut self, node: &Resource, names: Vec<Name>) {
+        if let Some(meters) = self.nodes.get_or_insert(&node.cluster, &node.node, NodeMeters::default) {
+            meters.database_volumes = names;
+        }
+    }
+
     pub(super) fn set_advice(&mut self, advice: &Advice, sample: &Sample) {
         let Some(cluster) = entry(&mut self.all, key(sample.resource.cluster.as_ref())) else { return };
         cluster.at = sample.at;
@@ -145,7 +151,7 @@ impl Clusters {
         };
         for (node, meters) in nodes {
             let node = &node_resource(&resource.cluster, node);
-            figures.volumes.extend(meters.volumes.iter().filter_map(|volume| self.volume(node, volume, now)));
+            figures.volumes.extend(meters.volumes.iter().filter_map(|volume| self.volume(node, meters, volume, now)));
         }
         if let Some(cluster) = self.all.get(&resource) {
             let leader = cluster.leader.as_ref().and_then(|leader| self.nodes.get(&leader.cluster, &leader.node));
@@ -165,7 +171,13 @@ impl Clusters {
         figures
     }
 
-    fn volume(&self, node: &Resource, volume: &Volume, now: DateTime<Utc>) -> Option<VolumeFigures> {
+    fn volume(
+        &self,
+        node: &Resource,
+        meters: &NodeMeters,
+        volume: &Volume,
+        now: DateTime<Utc>,
+    ) -> Option<VolumeFigures> {
         let used = volume.used.value.filter(|_| volume.size > 0.0)?;
         let free = (volume.size - used).max(0.0);
         let days = self.daily.get(&node.clone().with_part(volume.name.clone())).map(|history| &history.days);
@@ -173,6 +185,7 @@ impl Clusters {
         Some(VolumeFigures {
             node: node.node.clone(),
             name: volume.name.clone(),
+            is_database: meters.database_volumes.contains(&volume.name),
             size: volume.size,
             free,
             current: volume.used.current(now).is_some(),

@@ -49,6 +49,9 @@ pub struct VolumeFigures {
     pub node: Option<Name>,
     /// The mount point.
     pub name: Name,
+    /// Whether the server reports it as the volume of its database.
+    #[serde(skip)]
+    pub is_database: bool,
     /// The size in bytes.
     pub size: f64,
     /// The free bytes.

@@ -42,6 +42,7 @@ pub(super) struct NodeMeters {
     pub(super) license: Option<DateTime<Utc>>,
     /// Sorted by name.
     pub(super) volumes: Vec<Volume>,
+    pub(super) database_volumes: Vec<Name>,
 }
 
 #[derive(Debug, Default)]

@@ -65,7 +65,8 @@
 //! - **Containers**: in a container with a memory limit, the free memory that the server reports is that of the
 //!   machine. The reader recognises this once all programs together seem to use less memory than the server. Then the
 //!   memory of the server (`proc_mem_bytes`) counts as used. The limit is `physical_memory`, or four thirds of the
-//!   reported total.
+//!   reported total. A heap limit looks the same, so without `physical_memory`, no more counts as available than the
+//!   machine has.
 //! - **Wrong values**: version 24.6 reports the unused instead of the available memory, and 24.6.0 to 24.10.1 the
 //!   volume `/` instead of that of the database. These values are missing.
 //! - **Disk**: this is the volume of the database. Space reserved for root counts as used. `disk="Unknown"` and a total

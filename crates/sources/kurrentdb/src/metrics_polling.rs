@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON};
+use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON, ServerFigures};
 use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
 use tidegate_event::{Name, Presence, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
@@ -98,6 +98,8 @@ pub(crate) struct MetricsPoller {
     leader: Option<Box<(Projections, Subscriptions, Connectors)>>,
     parked: ParkedReasons,
     volumes: List,
+    /// The volumes in the last [`ServerFigures`] that were sent.
+    database_volumes: Option<Vec<Name>>,
     queues: List,
     blocked_queues: BlockedQueues,
     failed_calls: FailedCalls,
@@ -145,6 +147,7 @@ impl MetricsPoller {
             leader: None,
             parked: ParkedReasons::new(settings.reads_parked),
             volumes: List::new(&list::VOLUMES),
+            database_volumes: None,
             queues: List::new(&list::QUEUES),
             blocked_queues: BlockedQueues::default(),
             failed_calls: FailedCalls::default(),
@@ -245,7 +248,7 @@ impl MetricsPoller {
         }
         let mut supplies = supplies::of_scrape(&scrape, &self.reader, self.leader.is_some());
         let is_whole = is_whole(&scrape);
-        let Scrape { mut samples, originals, missing, statuses, .. } = scrape;
+        let Scrape { mut samples, originals, missing, statuses, figures, .. } = scrape;
         let mut signals = self.new_gaps(&missing);
         let origin = Origin { resource: &self.resource, at };
         if is_whole {
@@ -296,6 +299,7 @@ impl MetricsPoller {
         self.latest.set_calls(&self.node.name, has_failed_calls || !blocked.is_empty(), has_appended);
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
+        payloads.extend(self.server_figures(figures, at));
         signals.reserve(samples.len() + payloads.len() + originals.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);
@@ -305,6 +309,16 @@ impl MetricsPoller {
         signals.extend(self.series.finish(at).into_iter().map(Signal::from));
         signals.extend(originals.into_iter().map(Signal::from));
         Ok((signals, supplies))
+    }
+
+    /// Returns the sample with the figures, if the router needs them.
+    fn server_figures(&mut self, figures: ServerFigures, at: DateTime<Utc>) -> Option<Sample> {
+        let paths = figures.volumes.iter().map(|(path, _)| path);
+        if !figures.is_fallback && self.database_volumes.as_ref().is_some_and(|sent| sent.iter().eq(paths.clone())) {
+            return None;
+        }
+        self.database_volumes = Some(paths.cloned().collect());
+        Some(Sample::carrying(ServerFigures::METRIC, self.resource.clone(), figures, at))
     }
 
     /// Returns whether the node is the leader. One that reports no role counts by its gossip, or once it reports consumers.

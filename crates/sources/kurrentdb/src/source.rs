@@ -92,6 +92,8 @@ impl KurrentDb {
 
     /// Disables the standard samples (load, memory, disks) of `nodes`, because another source measures them, such as a
     /// host source on each node.
+    ///
+    /// The router's detectors still use the server's figures for anything that the other source does not measure.
     pub fn yielding(mut self, nodes: impl IntoIterator<Item = impl Into<Name>>) -> Self {
         let nodes: Vec<Name> = nodes.into_iter().map(Into::into).collect();
         let inner = Arc::make_mut(&mut self.inner);

@@ -26,7 +26,7 @@ pub struct MetricsBuilder {
 }
 
 impl MetricsBuilder {
-    /// Sets the time between samples. Above 20 s, raise `with_stale_after` of each `Threshold`. Default: 10 s.
+    /// Sets the time between samples. Default: 10 s.
     pub fn with_interval(mut self, interval: Duration) -> Self {
         self.interval = interval;
         self

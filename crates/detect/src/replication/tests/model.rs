@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::test_util::is_gap;
 
 const STALE_AFTER: i64 = 100;
 const LIMIT: u64 = 64;
@@ -12,6 +13,7 @@ struct Round {
     second: i64,
     mib: u64,
     catching_up: bool,
+    follows_gap: bool,
 }
 
 /// Returns whether some latest rounds, without a gap, fulfil `all` for `seconds`.
@@ -21,14 +23,13 @@ fn is_consistent(rounds: &[Round], seconds: i64, least: usize, all: impl Fn(&Rou
         stretch.iter().all(&all)
             && stretch.len() >= least
             && stretch[stretch.len() - 1].second - stretch[0].second >= seconds
-            && stretch.windows(2).all(|pair| pair[1].second - pair[0].second <= STALE_AFTER)
+            && !stretch.iter().skip(1).any(|round| round.follows_gap)
     })
 }
 
 /// Returns whether all rounds are over the limit, without a gap.
 fn is_over(run: &[Round]) -> bool {
-    run.iter().all(|round| round.mib > LIMIT)
-        && run.windows(2).all(|pair| pair[1].second - pair[0].second <= STALE_AFTER)
+    run.iter().all(|round| round.mib > LIMIT) && !run.iter().skip(1).any(|round| round.follows_gap)
 }
 
 /// Random rounds, most of them on the same side of the limit as the one before.
@@ -41,13 +42,17 @@ fn rounds(catching_up: Just<bool>) -> impl Strategy<Value = Vec<Round>> {
             second: later,
             mib: if steady || mib <= LIMIT { mib } else { mib + off },
             catching_up,
+            follows_gap: false,
         });
         each.collect::<Vec<_>>()
     });
     prop::collection::vec(stay, 0..6).prop_map(|stays| {
         let mut second = 0;
         let mut rounds = stays.concat();
+        let mut steps = Vec::new();
         for round in &mut rounds {
+            round.follows_gap = is_gap(round.second, &steps, STALE_AFTER);
+            steps.extend((second > 0).then_some(round.second));
             second += round.second;
             round.second = second;
         }

@@ -121,7 +121,19 @@ fn accepts_numerator_and_denominator_in_any_order() {
     assert_eq!(CORE_LOAD.verdicts(&[signal(load, 9.0, 0), signal(cores, 4.0, 0)]), ["0 warning"]);
     assert_eq!(CORE_LOAD.verdicts(&[signal(load, 9.0, 0), signal(cores, 4.0, 1)]), [""; 0]);
     assert_eq!(CORE_LOAD.verdicts(&[signal(cores, 4.0, 0), signal(load, 9.0, 60)]), ["60 warning"]);
-    assert_eq!(CORE_LOAD.verdicts(&[signal(cores, 4.0, 0), signal(load, 9.0, 61)]), [""; 0]);
+    assert_eq!(CORE_LOAD.verdicts(&[signal(cores, 4.0, 0), signal(load, 9.0, 61)]), ["61 warning"]);
+}
+
+#[test]
+fn denominator_of_a_custom_ratio_expires_and_the_blind_spot_names_it() {
+    let measure = Measure::ratio("share", "errors", "calls", "1");
+    let mut detector = Threshold::builder("errors", measure, Rule::at_once(0.5)).build().expect("valid");
+    let mut findings = Vec::new();
+    for (name, seconds) in [("calls", 0), ("errors", 61), ("errors", 71)] {
+        detector.observe(&sample(name, &node("a"), 9.0, seconds), &mut findings);
+    }
+    assert_eq!(findings, []);
+    assert!(detector.blind_spot().is_some_and(|spot| spot.why.contains("no current `calls`")));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::test_util::is_gap;
 
 const STALE_AFTER: i64 = 60;
 
@@ -12,6 +13,8 @@ struct Model {
     /// Time and value of the samples since the last change.
     window: Vec<(i64, f64)>,
     last: Option<i64>,
+    /// The seconds between all samples.
+    steps: Vec<i64>,
     open: bool,
 }
 
@@ -22,9 +25,10 @@ impl Model {
             if seconds <= last && last - seconds <= STALE_AFTER {
                 return false;
             }
-            if seconds < last {
+            if seconds < last || is_gap(seconds - last, &self.steps, STALE_AFTER) {
                 self.window.clear();
             }
+            self.steps.extend((seconds > last).then_some(seconds - last));
         }
         self.last = Some(seconds);
         self.window.push((seconds, value));
@@ -40,7 +44,7 @@ impl Model {
         changes
     }
 
-    /// Returns whether the latest samples meet the rule, without a gap.
+    /// Returns whether the latest samples meet the rule.
     fn is_met(&self, rule: Rule, beyond: impl Fn(f64, f64) -> bool) -> bool {
         (0..self.window.len()).any(|start| {
             let window = &self.window[start..];
@@ -48,7 +52,6 @@ impl Model {
             window.iter().all(|(_, value)| beyond(*value, rule.limit()))
                 && window.len() >= rule.samples() as usize
                 && span >= i64::try_from(rule.duration().as_secs()).expect("short")
-                && window.windows(2).all(|pair| pair[1].0 - pair[0].0 <= STALE_AFTER)
         })
     }
 }

@@ -114,12 +114,17 @@ fn describes_memory_usage() {
 
 #[test]
 fn remedies_name_a_tool_that_finds_the_cause() {
-    for (subject, figures, remedy) in [
-        (CORE_LOAD, (9.2, 4.0), "Run `top` on the node to find what causes the load."),
-        (MEMORY_USAGE, (15.0, 16.0), "Run `top` on the node to find what uses the memory."),
+    for (subject, figures, remedy, rest) in [
+        (CORE_LOAD, (9.2, 4.0), "Run `top` on the node to find what causes the load.", ", and update `physical_cores`"),
+        (
+            MEMORY_USAGE,
+            (15.0, 16.0),
+            "Run `top` on the node to find what uses the memory.",
+            " or raise the container's limit, and update `physical_memory`",
+        ),
     ] {
         let findings = findings(subject, &[figures]);
-        let expected = format!("{remedy} If it persists, move to a larger instance.");
+        let expected = format!("{remedy} If it persists, move to a larger instance{rest} if you have set it.");
         assert_eq!(&*details(&findings[0]).remedy, expected);
     }
 }

@@ -63,13 +63,15 @@ impl BlindSpots {
 fn log_start(kind: &Name, spot: &BlindSpot, why: &str) {
     if spot.is_at_limit {
         tracing::warn!(detector = %kind, why, "the detector has reached its limit");
+    } else if spot.ignores_data() {
+        tracing::warn!(detector = %kind, why, "the detector cannot use some samples");
     } else {
         tracing::warn!(rule = %kind, why, "the rule has no matching data");
     }
 }
 
 fn log_end(kind: &Name, spot: &BlindSpot) {
-    if spot.is_at_limit {
+    if spot.ignores_data() {
         tracing::info!(detector = %kind, "the detector no longer ignores resources");
     } else {
         tracing::info!(rule = %kind, "the rule has data now");

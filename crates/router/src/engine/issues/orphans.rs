@@ -91,6 +91,7 @@ impl Issues {
                 self.call_detectors(None, |detector, findings| detector.observe(&signal, findings));
             }
             self.coverage.remove(resource);
+            self.fallback.remove(resource);
             self.ledger.forget_cluster(resource);
         }
         if !dropped.is_empty() {

@@ -1,14 +1,9 @@
 use std::collections::BTreeMap;
 
+use tidegate_detect::internal::Usage;
+
 /// The most volumes accepted. A server reports one, and the former ones since its start.
 const LIMIT: usize = 16;
-
-/// The usage of a volume in bytes.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Space {
-    pub(crate) used: f64,
-    pub(crate) size: f64,
-}
 
 /// Finds the volumes that still exist.
 ///
@@ -23,14 +18,14 @@ pub(crate) struct LiveVolumes {
 #[derive(Debug, Clone)]
 struct Known {
     mount_point: String,
-    space: Space,
+    space: Usage,
     /// The round in which the values changed or the volume appeared next to others; 0 for never.
     changed: u64,
 }
 
 impl LiveVolumes {
     /// Returns the live volumes among the reported ones.
-    pub(crate) fn update(&mut self, mut reported: BTreeMap<String, Space>) -> Vec<(String, Space)> {
+    pub(crate) fn update(&mut self, mut reported: BTreeMap<String, Usage>) -> Vec<(String, Usage)> {
         self.round += 1;
         let changed = if self.known.is_empty() { 0 } else { self.round };
         self.known.retain_mut(|known| {
@@ -55,7 +50,7 @@ mod tests {
     use super::*;
 
     fn live(volumes: &mut LiveVolumes, reported: &[(&str, f64)]) -> Vec<String> {
-        let reported = reported.iter().map(|(name, used)| ((*name).to_owned(), Space { used: *used, size: 100.0 }));
+        let reported = reported.iter().map(|(name, used)| ((*name).to_owned(), Usage { used: *used, size: 100.0 }));
         volumes.update(reported.collect()).into_iter().map(|(name, _)| name).collect()
     }
 

@@ -1,3 +1,4 @@
+use tidegate_detect::internal::{ServerMemory, Usage};
 use tidegate_event::figure;
 
 use super::Figure;
@@ -39,13 +40,21 @@ impl MemoryValues {
         let configured = output.options.physical_memory.map(|bytes| bytes as f64);
         let is_reliable = version.map_or(self.is_legacy, Version::reports_total_memory);
         let total = configured.or(self.total.filter(|_| is_reliable));
-        if let (Some(total), Some(working_set)) = (total, self.working_set)
-            && container.detect(self, total, configured.is_some())
-        {
-            let limit = configured.unwrap_or(total / REPORTED_SHARE);
-            output.add("system.memory.total", None, limit, "By");
-            output.add("system.memory.used", None, working_set, "By");
-            return output.add("system.memory.available", None, (limit - working_set).max(0.0), "By");
+        let process = total
+            .zip(self.working_set)
+            .map(|(total, used)| Usage { used, size: configured.unwrap_or(total / REPORTED_SHARE) });
+        let is_limited = total.is_some_and(|total| container.detect(self, total, configured.is_some()));
+        let free = self.free.filter(|_| !version.is_some_and(Version::reports_unused_memory));
+        output.figures.memory = ServerMemory { usage: None, free, heap_limit: self.total, process, is_limited };
+        if let Some(mut usage) = process.filter(|_| is_limited) {
+            // A heap limit looks like that of a container, so the machine may run out of memory first.
+            if let Some(free) = free.filter(|_| configured.is_none()) {
+                usage.used = usage.used.max(usage.size - free);
+            }
+            output.figures.memory.usage = Some(usage);
+            output.add("system.memory.total", None, usage.size, "By");
+            output.add("system.memory.used", None, usage.used, "By");
+            return output.add("system.memory.available", None, usage.free(), "By");
         }
         match total {
             Some(total) => output.add("system.memory.total", None, total, "By"),
@@ -79,6 +88,7 @@ impl MemoryValues {
 
 fn add_used(output: &mut StandardSamples<'_>, total: f64, free: f64) {
     if free <= total {
+        output.figures.memory.usage = Some(Usage { used: total - free, size: total });
         return output.add("system.memory.used", None, total - free, "By");
     }
     let source = if output.options.physical_memory.is_some() { "in physical_memory" } else { "reported by the server" };

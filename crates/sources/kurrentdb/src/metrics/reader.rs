@@ -147,8 +147,9 @@ impl Reader {
         if scrape.is_leader() == Some(false) {
             scrape.samples.retain(|sample| !names::is_of_leader(&sample.name));
         }
+        let standard = machine.into_samples(&self.options, self.version, &mut self.history, at);
+        scrape.figures = standard.figures;
         if self.options.is_standard {
-            let standard = machine.into_samples(&self.options, self.version, &mut self.history, at);
             scrape.samples.extend(standard.samples);
             scrape.missing = standard.missing;
             #[expect(deprecated, reason = "the field is kept for existing users")]

@@ -1,4 +1,5 @@
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::ServerFigures;
 use tidegate_event::{Name, Sample};
 use tidegate_exposition::LineError;
 
@@ -12,6 +13,8 @@ pub struct Scrape {
     pub samples: Vec<Sample>,
     /// The samples under the server's names, if these are forwarded.
     pub(crate) originals: Vec<Sample>,
+    /// The values of the standard samples, also if these are disabled.
+    pub(crate) figures: ServerFigures,
     /// The standard figures that the server does not report and no option provides, each once. Empty if standard
     /// samples are disabled.
     pub missing: Vec<MissingFigure>,

@@ -1,18 +1,19 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::{ServerFigures, Usage};
 use tidegate_event::{Sample, figure};
 use tidegate_exposition::Sample as ServerSample;
 
-use super::live_volumes::{LiveVolumes, Space};
+use super::live_volumes::LiveVolumes;
 use super::memory::{ContainerDetector, MemoryValues};
 use super::names::Metric;
 use super::{Figure, MissingFigure, ReaderOptions};
 use crate::texts;
 use crate::version::Version;
 
-/// The periods of the load averages, with the names of their standard samples.
-const PERIODS: [(&str, &str); 3] = [("1m", "system.load.1m"), ("5m", "system.load.5m"), ("15m", "system.load.15m")];
+/// The periods of the load averages.
+const PERIODS: [&str; 3] = ["1m", "5m", "15m"];
 
 /// The most volumes accepted in one response. Servers report one or two.
 const VOLUME_LIMIT: usize = 64;
@@ -41,6 +42,7 @@ pub(crate) struct StandardSamples<'a> {
     at: DateTime<Utc>,
     pub(crate) samples: Vec<Sample>,
     pub(crate) missing: Vec<MissingFigure>,
+    pub(crate) figures: ServerFigures,
 }
 
 impl MachineValues {
@@ -54,7 +56,7 @@ impl MachineValues {
         match metric.name {
             "sys_load_avg" => {
                 let period = label("period");
-                if let Some(index) = PERIODS.iter().position(|(name, _)| *name == period) {
+                if let Some(index) = PERIODS.iter().position(|name| *name == period) {
                     self.load[index] = value;
                 }
             }
@@ -98,7 +100,13 @@ impl MachineValues {
         history: &mut History,
         at: DateTime<Utc>,
     ) -> StandardSamples<'a> {
-        let mut output = StandardSamples { options, at, samples: Vec::new(), missing: Vec::new() };
+        let figures = ServerFigures {
+            is_fallback: !options.is_standard,
+            cores: options.physical_cores.map(f64::from),
+            load: self.load,
+            ..ServerFigures::default()
+        };
+        let mut output = StandardSamples { options, at, samples: Vec::new(), missing: Vec::new(), figures };
         match options.physical_cores {
             Some(cores) => output.add("system.cpu.physical.count", None, f64::from(cores), "1"),
             None => output.missing.push(missing_cores()),
@@ -118,7 +126,7 @@ impl MachineValues {
                 "enable System in metricsconfig.json; the server also needs Linux with a shell",
             );
         }
-        for ((_, name), load) in PERIODS.iter().zip(self.load) {
+        for (name, load) in ServerFigures::LOAD.iter().zip(self.load) {
             if let Some(load) = load {
                 output.add(name, None, load, "1");
             }
@@ -142,7 +150,7 @@ impl MachineValues {
         for (mount_point, values) in self.volumes {
             match values {
                 [Some(used), Some(size)] if size > 0.0 && used <= size => {
-                    valid.insert(mount_point, Space { used, size });
+                    valid.insert(mount_point, Usage { used, size });
                 }
                 values => {
                     let [used, size] = values.map(|value| value.map_or("no value".to_owned(), figure::bytes));
@@ -166,6 +174,7 @@ impl MachineValues {
         for (mount_point, space) in live {
             output.add("system.filesystem.size", Some(&mount_point), space.size, "By");
             output.add("system.filesystem.used", Some(&mount_point), space.used, "By");
+            output.figures.volumes.push((texts::name(&mount_point), space));
         }
     }
 }

@@ -93,7 +93,13 @@ async fn leaves_the_standard_samples_to_a_host_source() {
     let server = Server::start(metrics).await;
     let source = builder(&[&server]).build().expect("valid").yielding([server.address().to_string()]);
     assert_eq!(source.missing_figures(), Vec::<String>::new());
-    assert_eq!(first(&source, &server).await, ["kurrentdb.elections_count node NODE of cluster orders"]);
+    assert_eq!(
+        first(&source, &server).await,
+        [
+            "kurrentdb.elections_count node NODE of cluster orders",
+            "tidegate.server_figures node NODE of cluster orders"
+        ]
+    );
     server.script([Fault::status(500)]);
     let gap = "! metrics on node NODE of cluster orders: cannot read /metrics: 500 Internal Server Error";
     assert_eq!(first(&source, &server).await, [gap], "not a gap of the whole node");

@@ -33,7 +33,8 @@ fn memory_of_the_server_counts_in_a_container_with_a_limit() {
     let known = (Some(2.0 * GIB), Some(SERVER), String::new());
     let mut old = reader(options(), "24.10.14");
     assert_eq!(memory(&mut old, "eventstore", 20.0 * GIB, 1_610_612_736.0), known);
-    assert_eq!(memory(&mut old, "eventstore", 0.1 * GIB, 1_610_612_736.0), known, "the machine runs out of memory");
+    let full = (Some(2.0 * GIB), Some(1.875 * GIB), String::new());
+    assert_eq!(memory(&mut old, "eventstore", 0.125 * GIB, 1_610_612_736.0), full, "the machine runs out of memory");
     // From 25.1 on, the limit must be configured.
     let mut new = reader(options().with_physical_memory(2 << 30), "26.1.0");
     assert_eq!(memory(&mut new, "kurrentdb", 20.0 * GIB, 1.2 * GIB), known);

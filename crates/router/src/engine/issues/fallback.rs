@@ -1,0 +1,176 @@
+//! Uses a server's own figures for the load, memory and volumes that the host source of its node does not measure.
+//!
+//! Only the detectors and the readings receive them, so the forwarded series stay those of the host source. Nothing is saved:
+//! after a start, the evidence of the open issues shows what they were about.
+
+mod memory;
+mod volumes;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use foldhash::HashMap;
+use tidegate_detect::Ledger;
+use tidegate_detect::internal::{Cadence, ServerFigures, ServerMemory};
+use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Sample, Signal};
+
+use self::memory::Memory;
+use self::volumes::Volumes;
+use super::Issues;
+use crate::engine::effects::Effects;
+
+/// The shortest time for which a measurement is current: three default intervals of the host source.
+const CURRENT: TimeDelta = TimeDelta::seconds(30);
+/// The time after which a node without figures is forgotten.
+const FORGET_AFTER: TimeDelta = TimeDelta::hours(1);
+const CORES: &str = "system.cpu.physical.count";
+
+/// The nodes that have both a host source and the figures of their server.
+#[derive(Default)]
+pub(super) struct Fallback(HashMap<Resource, Node>);
+
+#[derive(Default)]
+struct Node {
+    /// The time of the first figures, until the host source has sent its first sample.
+    waiting_since: Option<DateTime<Utc>>,
+    figures: Freshness,
+    load: Freshness,
+    cores: Option<f64>,
+    memory: Memory,
+    volumes: Volumes,
+}
+
+/// The arrival times of a measurement.
+#[derive(Default)]
+struct Freshness {
+    at: Option<DateTime<Utc>>,
+    cadence: Cadence,
+}
+
+/// The decision on one response of a server.
+struct Selection<'a> {
+    /// The sample that carries the figures.
+    carrier: &'a Sample,
+    ledger: &'a Ledger,
+    now: DateTime<Utc>,
+    /// Whether the first sample of the host source may still come.
+    is_waiting: bool,
+    samples: Vec<Sample>,
+    /// The issues that nothing will measure again, each with the cause of its close.
+    ended: Vec<(IssueEvent, &'static str)>,
+}
+
+impl Issues {
+    /// Shows the detectors those figures of a server that no host source measures.
+    pub(super) fn take_server_figures(&mut self, carrier: &Sample, figures: &ServerFigures, effects: &mut Effects) {
+        let now = self.clock.now();
+        let mut selection =
+            Selection { carrier, ledger: &self.ledger, now, is_waiting: false, samples: Vec::new(), ended: Vec::new() };
+        let volumes = self.fallback.select(figures, &mut selection);
+        let Selection { samples, ended, .. } = selection;
+        self.readings.set_database_volumes(&carrier.resource, volumes);
+        for sample in samples {
+            self.observe(&Signal::from(sample), &mut Vec::new(), effects);
+        }
+        for (issue, cause) in ended {
+            self.forget_issues(std::slice::from_ref(&issue));
+            effects.events.extend(self.ledger.close(&issue.key, cause, now));
+        }
+    }
+}
+
+impl Fallback {
+    /// Records a sample of a host source.
+    pub(super) fn observe(&mut self, sample: &Sample, now: impl FnOnce() -> DateTime<Utc>) {
+        if self.0.is_empty() || !sample.name.starts_with("system.") {
+            return;
+        }
+        let Some(node) = self.0.get_mut(&sample.resource.without_part()) else { return };
+        node.waiting_since = None;
+        match (&*sample.name, &sample.resource.part) {
+            (CORES, None) => node.cores = Some(sample.value()),
+            ("system.load.1m", None) => node.load.renew(now()),
+            (memory::TOTAL, None) => node.memory.total = Some(sample.value()),
+            (memory::USED, None) => node.memory.used.renew(now()),
+            (volumes::SIZE | volumes::USED, Some(path)) => node.volumes.observe(path, sample, now()),
+            _ => {}
+        }
+    }
+
+    /// Returns whether the server measures the volume of a gap. Each gap would restart the time above the threshold.
+    pub(super) fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
+        let node = self.0.get(&gap.without_part()).filter(|node| node.figures.is_current(now));
+        node.zip(gap.part.as_ref()).is_some_and(|(node, part)| node.volumes.is_selected(part))
+    }
+
+    pub(super) fn remove(&mut self, resource: &Resource) {
+        self.0.retain(|node, _| !resource.covers(node));
+    }
+
+    pub(super) fn expire(&mut self, now: DateTime<Utc>) {
+        self.0.retain(|_, node| node.figures.at.is_some_and(|at| now - at <= FORGET_AFTER));
+    }
+
+    /// Selects the figures to use. Returns the names of the database volumes.
+    fn select(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
+        let (resource, now) = (&selection.carrier.resource, selection.now);
+        if !figures.is_fallback {
+            self.0.remove(resource);
+            for part in [ServerMemory::CONTAINER, ServerMemory::MACHINE] {
+                selection.end(
+                    memory::KIND,
+                    part,
+                    "The host source was removed. High usage is now reported for the node.",
+                );
+            }
+            return figures.volumes.iter().map(|(path, _)| path.clone()).collect();
+        }
+        let node =
+            self.0.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
+        node.figures.renew(now);
+        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < CURRENT);
+        if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
+            let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
+            for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
+                value.into_iter().for_each(|value| selection.add(name, None, value, "1"));
+            }
+        }
+        node.memory.select(&figures.memory, selection);
+        node.volumes.select(&figures.volumes, selection)
+    }
+}
+
+impl Freshness {
+    fn renew(&mut self, now: DateTime<Utc>) {
+        if let Some(last) = self.at.replace(now) {
+            self.cadence.add((now - last).num_milliseconds());
+        }
+    }
+
+    fn is_current(&self, now: DateTime<Utc>) -> bool {
+        self.at
+            .is_some_and(|at| (now - at).num_milliseconds().abs() <= self.cadence.timeout(CURRENT.num_milliseconds()))
+    }
+}
+
+impl<'a> Selection<'a> {
+    fn resource(&self, part: Option<&str>) -> Resource {
+        Resource { part: part.map(Name::from), ..self.carrier.resource.clone() }
+    }
+
+    fn add(&mut self, name: &str, part: Option<&str>, value: f64, unit: &str) {
+        self.samples.extend(Sample::new(name, self.resource(part), value, unit, self.carrier.at));
+    }
+
+    /// Returns an open issue of the node.
+    fn issue(&self, kind: &str, part: Option<&str>) -> Option<&'a IssueEvent> {
+        self.ledger.find(&IssueKey::new(kind, self.resource(part)))
+    }
+
+    fn end(&mut self, kind: &str, part: &str, cause: &'static str) {
+        self.ended.extend(self.issue(kind, Some(part)).map(|issue| (issue.clone(), cause)));
+    }
+}
+
+/// Returns the value of a metric in the last event of an issue.
+fn evidence(issue: &IssueEvent, metric: &str) -> Option<f64> {
+    issue.evidence.iter().find(|reading| *reading.name == *metric).map(|reading| reading.value)
+}

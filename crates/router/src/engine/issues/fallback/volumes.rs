@@ -1,0 +1,170 @@
+//! Pairs the volumes of a server with those of the host source, so that one full disk opens one issue.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::DiskFullSoon;
+use tidegate_detect::internal::{INODE_USAGE, Usage};
+use tidegate_event::internal::Part;
+use tidegate_event::{IssueEvent, Name, Sample};
+
+use super::{FORGET_AFTER, Freshness, Selection, evidence};
+
+pub(super) const SIZE: &str = "system.filesystem.size";
+pub(super) const USED: &str = "system.filesystem.used";
+const KINDS: [&str; 2] = ["disk-usage", DiskFullSoon::KIND];
+/// The mismatches in a row that end a pair. The two sources measure at different times.
+const MISMATCHES: u8 = 3;
+
+#[derive(Default)]
+pub(super) struct Volumes {
+    /// By the host source's path.
+    host: BTreeMap<Name, HostVolume>,
+    /// By the server's path.
+    server: BTreeMap<Name, ServerVolume>,
+}
+
+#[derive(Default)]
+struct HostVolume {
+    usage: Usage,
+    freshness: Freshness,
+    /// Whether it was measured since the server's last figures.
+    is_new: bool,
+}
+
+#[derive(Default)]
+struct ServerVolume {
+    /// The part of its issues.
+    name: Name,
+    /// The host source's path for the same volume.
+    twin: Option<Name>,
+    mismatches: u8,
+    /// The bytes that are reserved for root. Only the server counts them, in the size and as used.
+    reserved: f64,
+    /// Whether the detectors have received its last figures.
+    is_selected: bool,
+}
+
+impl Volumes {
+    /// Records the size or the used bytes that the host source has measured.
+    pub(super) fn observe(&mut self, path: &Name, sample: &Sample, now: DateTime<Utc>) {
+        let volume = self.host.entry(path.clone()).or_default();
+        if *sample.name == *SIZE {
+            volume.usage.size = sample.value();
+        } else {
+            (volume.usage.used, volume.is_new) = (sample.value(), true);
+            volume.freshness.renew(now);
+        }
+    }
+
+    pub(super) fn is_selected(&self, name: &Name) -> bool {
+        self.server.values().any(|volume| volume.is_selected && volume.name == *name)
+    }
+
+    /// Selects the reported volumes that the host source does not measure now. Returns the names of all.
+    pub(super) fn select(&mut self, reported: &[(Name, Usage)], selection: &mut Selection<'_>) -> Vec<Name> {
+        let is_replaced = |path: &Name| !reported.is_empty() && reported.iter().all(|(other, _)| other != path);
+        for (_, former) in self.server.extract_if(.., |path, _| is_replaced(path)) {
+            for kind in KINDS.into_iter().filter(|_| former.twin.as_ref() != Some(&former.name)) {
+                selection.end(kind, &former.name, "The server now reports another volume.");
+            }
+        }
+        for (path, usage) in reported {
+            let volume = self.server.entry(path.clone()).or_insert_with(|| ServerVolume::new(path, *usage, selection));
+            volume.pair(path, *usage, &self.host);
+            volume.rename(path, &self.host, selection);
+            volume.select(*usage, &self.host, selection);
+        }
+        self.host.retain(|_, volume| {
+            volume.is_new = false;
+            volume.freshness.at.is_none_or(|at| selection.now - at <= FORGET_AFTER)
+        });
+        self.server.values().map(|volume| volume.name.clone()).collect()
+    }
+}
+
+impl ServerVolume {
+    /// Continues an issue from before the start, because the host source may be down.
+    fn new(path: &Name, usage: Usage, selection: &Selection<'_>) -> Self {
+        let own = with_suffix(path);
+        if issues(&own, selection).next().is_some() {
+            return Self { name: own, ..Self::default() };
+        }
+        let of_node = selection.ledger.open().filter(|issue| {
+            KINDS.contains(&&**issue.key.kind()) && issue.key.resource().has_same_node(&selection.carrier.resource)
+        });
+        let measured = of_node.filter_map(|issue| {
+            let usage = Usage { used: evidence(issue, USED)?, size: evidence(issue, SIZE)? };
+            Some((issue.key.resource().part.as_ref()?, usage))
+        });
+        match find_twin(path, usage, measured) {
+            Some((name, other)) => Self { name: name.clone(), reserved: usage.size - other.size, ..Self::default() },
+            None => Self::default(),
+        }
+    }
+
+    /// Compares it with the new measurements of the host source.
+    fn pair(&mut self, path: &Name, usage: Usage, host: &BTreeMap<Name, HostVolume>) {
+        let measured = || host.iter().filter(|(_, volume)| volume.is_new).map(|(name, volume)| (name, volume.usage));
+        if let Some((name, other)) = find_twin(path, usage, measured()) {
+            (self.twin, self.mismatches, self.reserved) = (Some(name.clone()), 0, usage.size - other.size);
+        } else if measured().any(|(name, _)| self.twin.as_ref() == Some(name)) {
+            self.mismatches += 1;
+            if self.mismatches >= MISMATCHES {
+                (self.twin, self.reserved) = (None, 0.0);
+            }
+        }
+    }
+
+    /// Chooses its name. That stays while it has an issue that the host source does not measure.
+    fn rename(&mut self, path: &Name, host: &BTreeMap<Name, HostVolume>, selection: &Selection<'_>) {
+        let has_issue = |name: &str| issues(name, selection).next().is_some();
+        if !host.contains_key(&self.name) && has_issue(&self.name) {
+            return;
+        }
+        self.name = match &self.twin {
+            Some(twin) => twin.clone(),
+            None if host.contains_key(path) || has_issue(path) => with_suffix(path),
+            None => path.clone(),
+        };
+    }
+
+    fn select(&mut self, usage: Usage, host: &BTreeMap<Name, HostVolume>, selection: &mut Selection<'_>) {
+        let is_measured = host.get(&self.name).is_some_and(|volume| volume.freshness.is_current(selection.now));
+        // The server reports no inodes, so its figures would resolve such an issue.
+        let lacks_inodes = || issues(&self.name, selection).any(|issue| evidence(issue, INODE_USAGE).is_some());
+        let is_due = !selection.is_waiting || issues(&self.name, selection).next().is_some();
+        self.is_selected = !is_measured && is_due && !lacks_inodes();
+        if self.is_selected {
+            selection.add(SIZE, Some(&self.name), usage.size - self.reserved, "By");
+            selection.add(USED, Some(&self.name), (usage.used - self.reserved).max(0.0), "By");
+        }
+    }
+}
+
+/// Returns the volume that agrees with the server's in two of path, size and free space.
+///
+/// Of several, it returns the one with the same path, or else with the nearest free space.
+fn find_twin<'a>(
+    path: &Name,
+    own: Usage,
+    others: impl Iterator<Item = (&'a Name, Usage)>,
+) -> Option<(&'a Name, Usage)> {
+    let distance = |other: &Usage| (other.free() - own.free()).abs();
+    let is_twin = |(name, other): &(&Name, Usage)| {
+        let agreements =
+            [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= own.size * 0.02];
+        agreements.into_iter().filter(|agrees| *agrees).count() >= 2
+    };
+    others
+        .filter(is_twin)
+        .min_by(|a, b| (a.0 != path).cmp(&(b.0 != path)).then(distance(&a.1).total_cmp(&distance(&b.1))))
+}
+
+fn issues<'a>(name: &str, selection: &Selection<'a>) -> impl Iterator<Item = &'a IssueEvent> {
+    KINDS.into_iter().filter_map(move |kind| selection.issue(kind, Some(name)))
+}
+
+fn with_suffix(path: &str) -> Name {
+    format!("{path}{}", Part::DATABASE_SUFFIX).into()
+}

@@ -1,0 +1,242 @@
+//! A host source never silences an alert, and one problem opens one issue.
+
+use tidegate_detect::internal::{ServerFigures, ServerMemory, Usage};
+use tidegate_event::{Event, Sample, Signal};
+
+use crate::measuring::{GIB, Received, samples};
+use crate::world::{Running, World, resource, run, skip, wait};
+
+const NONE: [&str; 0] = [];
+
+/// A node with a server and a host source. The volume at `/data` has 100 GiB, of which 5 are reserved.
+struct Node {
+    world: World,
+    received: Received,
+    router: Running,
+    server: Option<ServerFigures>,
+    is_host_up: bool,
+    host_memory: Usage,
+    /// `None` for a volume that is unreadable.
+    host_volumes: Vec<(&'static str, Option<Usage>)>,
+    inodes: f64,
+}
+
+fn usage(used: f64, size: f64) -> Usage {
+    Usage { used: used * GIB, size: size * GIB }
+}
+
+fn container(used: f64, limit: f64) -> ServerMemory {
+    let usage = Some(usage(used, limit));
+    ServerMemory {
+        usage,
+        process: usage,
+        is_limited: true,
+        free: Some(8.0 * GIB),
+        heap_limit: Some(limit * GIB * 0.75),
+    }
+}
+
+impl Node {
+    async fn new(used: f64, host_volumes: &[(&'static str, Option<Usage>)]) -> Self {
+        let (world, received) = (World::new(), Received::default());
+        let volumes = vec![("/data".into(), usage(used, 100.0))];
+        Self {
+            router: run(received.router(&world)).await,
+            world,
+            received,
+            server: Some(ServerFigures { is_fallback: true, volumes, ..ServerFigures::default() }),
+            is_host_up: true,
+            host_memory: usage(8.0, 16.0),
+            host_volumes: host_volumes.to_vec(),
+            inodes: 0.1,
+        }
+    }
+
+    fn server(&mut self) -> &mut ServerFigures {
+        self.server.as_mut().expect("the server runs")
+    }
+
+    async fn restart(mut self) -> Self {
+        self.router.stop().await;
+        self.router = run(self.received.router(&self.world)).await;
+        self
+    }
+
+    /// Measures every 10 s. Returns the changes since the start of the test.
+    async fn pass(&self, minutes: u64) -> Vec<String> {
+        for round in 0..minutes * 6 {
+            self.router.handle.publish(self.of_server()).await.expect("the router runs");
+            self.router.handle.publish(self.of_host(round == 0)).await.expect("the router runs");
+            skip(10).await;
+        }
+        self.received.changes()
+    }
+
+    fn of_server(&self) -> Vec<Signal> {
+        let (world, node) = (&self.world, resource("a"));
+        let Some(figures) = &self.server else {
+            return vec![Signal::Gap { resource: node.with_part("metrics"), why: "connection refused".to_owned() }];
+        };
+        let mut signals = Vec::new();
+        if !figures.is_fallback {
+            for (path, Usage { used, size }) in &figures.volumes {
+                let volume = node.clone().with_part(path.clone());
+                signals.extend(samples(world, &volume, &[("filesystem.size", *size), ("filesystem.used", *used)]));
+            }
+            if let Some(Usage { used, size }) = figures.memory.usage {
+                signals.extend(samples(world, &node, &[("memory.total", size), ("memory.used", used)]));
+            }
+        }
+        signals.push(Sample::carrying(ServerFigures::METRIC, node, figures.clone(), world.now()).into());
+        signals
+    }
+
+    fn of_host(&self, has_list: bool) -> Vec<Signal> {
+        let (world, node, Usage { used, size }) = (&self.world, resource("a"), self.host_memory);
+        // The source of the node agents sends this in any case. Its issue is tested there.
+        let pulse = Sample::new("kurrentdb.metrics_missing", node.clone().with_part("agent"), 0.0, "1", world.now());
+        let mut signals = vec![pulse.expect("finite").into()];
+        if !self.is_host_up {
+            return signals;
+        }
+        let values = [("cpu.physical.count", 4.0), ("load.1m", 1.0), ("memory.total", size), ("memory.used", used)];
+        signals.extend(samples(world, &node, &values));
+        for (path, usage) in &self.host_volumes {
+            let volume = node.clone().with_part(*path);
+            signals.extend(samples(world, &volume, has_list.then_some(("filesystem.listed", 1.0)).as_slice()));
+            let Some(Usage { used, size }) = *usage else {
+                signals.push(Signal::Gap { resource: volume, why: "permission denied".to_owned() });
+                continue;
+            };
+            let values =
+                [("filesystem.inode_usage", self.inodes), ("filesystem.size", size), ("filesystem.used", used)];
+            signals.extend(samples(world, &volume, &values));
+        }
+        let count = has_list.then_some(("filesystem.count", self.host_volumes.len() as f64));
+        signals.extend(samples(world, &node, count.as_slice()));
+        signals
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn full_volume_opens_one_issue_that_outlasts_restarts_and_the_host_source() {
+    let (same, other) = (Some(usage(92.0, 95.0)), Some(usage(2.0, 20.0)));
+    for (host, part) in [
+        (("/data", same), "/data"),
+        (("/mnt/db", same), "/mnt/db"),
+        (("/", other), "/data"),
+        (("/data", None), "/data"),
+        (("/data", other), "/data (database)"),
+    ] {
+        let mut node = Node::new(97.0, &[host]).await;
+        let expected = [format!("+disk-usage {part}")];
+        assert_eq!(node.pass(3).await, expected, "{host:?}");
+        for (is_host_up, restarts) in [(true, true), (false, false), (false, true), (true, false)] {
+            node.is_host_up = is_host_up;
+            if restarts {
+                node = node.restart().await;
+            }
+            assert_eq!(node.pass(3).await, expected, "{host:?} {is_host_up} {restarts}");
+            let issues = node.router.handle.snapshot().await.expect("the router runs").issues;
+            assert!(!issues[0].stale && !issues[0].remedy.contains("(database)"), "{host:?}: {issues:?}");
+        }
+        node.router.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn server_replaces_a_dead_host_source_for_the_detectors_only() {
+    let mut node = Node::new(50.0, &[("/mnt/db", Some(usage(45.0, 95.0)))]).await;
+    node.server().load[0] = Some(40.0);
+    node.server().memory.free = Some(0.2 * GIB);
+    assert_eq!(node.pass(1).await, NONE);
+    let died_at = node.world.now();
+    node.is_host_up = false;
+    node.server().volumes[0].1 = usage(97.0, 100.0);
+    assert_eq!(node.pass(3).await, ["+memory-usage", "+core-load", "+disk-usage /mnt/db"]);
+    wait(60).await;
+    let events = node.received.events();
+    let has_cause =
+        |event: &Event| matches!(event, Event::Issue(issue) if issue.cause.starts_with("92.0 GiB of 95.0 GiB"));
+    assert!(events.iter().any(has_cause), "without the reserved blocks");
+    let is_forwarded =
+        |event: &&Event| matches!(event, Event::Metric(sample) if !sample.name.starts_with("kurrentdb."));
+    assert!(events.iter().filter(is_forwarded).map(Event::at).max().is_some_and(|last| last < died_at));
+}
+
+#[tokio::test(start_paused = true)]
+async fn full_memory_opens_one_issue() {
+    let machine =
+        ServerMemory { usage: Some(usage(15.8, 16.0)), heap_limit: Some(9.6 * GIB), ..ServerMemory::default() };
+    for (server, host, expected) in [
+        (container(3.9, 4.0), usage(8.0, 16.0), "+memory-usage container"),
+        (container(14.8, 15.0), usage(15.5, 16.0), "+memory-usage"),
+        (machine, usage(15.8, 16.0), "+memory-usage"),
+        (machine, usage(0.1, 0.5), "+memory-usage machine"),
+    ] {
+        let mut node = Node::new(10.0, &[]).await;
+        (node.server().memory, node.host_memory) = (server, host);
+        assert_eq!(node.pass(1).await, [expected]);
+        node.is_host_up = false;
+        node = node.restart().await;
+        assert_eq!(node.pass(7).await, [expected]);
+        node.router.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_more_source_keeps_every_alert() {
+    let mut node = Node::new(97.0, &[("/", Some(usage(2.0, 20.0)))]).await;
+    node.server().memory = container(3.9, 4.0);
+    for (has_host, memory) in [(false, "memory-usage"), (true, "memory-usage container on"), (false, "memory-usage")] {
+        (node.server().is_fallback, node.is_host_up) = (has_host, has_host);
+        node = node.restart().await;
+        let changes = node.pass(7).await;
+        assert_eq!(changes.iter().filter(|change| change.contains("disk-usage")).count(), 1, "{changes:?}");
+        let expected = ["disk-usage /data on", memory].map(|start| format!("{start} node a of cluster orders"));
+        assert_eq!(node.router.open().await, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_from_before_the_pairing_is_measured_until_it_closes() {
+    let mut node = Node::new(97.0, &[("/mnt/db", Some(usage(92.0, 95.0)))]).await;
+    node.is_host_up = false;
+    assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
+    node.is_host_up = true;
+    assert_eq!(node.pass(3).await, ["+disk-usage /data", "+disk-usage /mnt/db"]);
+    (node.server().volumes[0].1, node.host_volumes[0].1) = (usage(50.0, 100.0), Some(usage(45.0, 95.0)));
+    node.pass(1).await;
+    assert_eq!(node.router.open().await, NONE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn volumes_that_only_looked_alike_are_separated() {
+    let mut node = Node::new(10.0, &[("/index", Some(usage(5.0, 95.0)))]).await;
+    node.pass(1).await;
+    node.server().volumes[0].1 = usage(97.0, 100.0);
+    assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unlisted_volume_stays_open_while_the_server_is_down_and_closes_when_it_is_replaced() {
+    let mut node = Node::new(97.0, &[("/", Some(usage(2.0, 20.0)))]).await;
+    node.pass(3).await;
+    let server = node.server.take();
+    assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
+    node.server = server;
+    node.is_host_up = false;
+    node.pass(1).await;
+    node.server().volumes = vec![("/new".into(), usage(97.0, 500.0))];
+    assert_eq!(node.pass(1).await, ["+disk-usage /data", "-disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn server_does_not_resolve_a_lack_of_inodes() {
+    let mut node = Node::new(50.0, &[("/data", Some(usage(45.0, 95.0)))]).await;
+    node.inodes = 0.99;
+    node.pass(3).await;
+    node.is_host_up = false;
+    assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
+    assert_eq!(node.restart().await.pass(3).await, ["+disk-usage /data"]);
+}
