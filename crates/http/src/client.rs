@@ -10,7 +10,7 @@ mod proxy;
 mod redirect;
 mod replay;
 mod request;
-mod resolver;
+pub(crate) mod resolver;
 pub(crate) mod streaming;
 mod upgrade;
 

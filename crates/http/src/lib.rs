@@ -177,5 +177,7 @@ pub use verdict::{Verdict, failure, judge, rejection};
 /// Items for the other crates of tidegate. They can change in every version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::client::resolver::{DnsError, Resolver};
     pub use crate::client::streaming::{connect_http2, send_streaming};
+    pub use crate::tls::hints::CertificateHints;
 }

@@ -3,7 +3,7 @@
 mod chain;
 mod expiry;
 mod files;
-mod hints;
+pub(crate) mod hints;
 mod verified;
 mod verifier;
 

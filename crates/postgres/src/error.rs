@@ -3,6 +3,8 @@
 use std::error::Error as _;
 use std::time::Duration;
 
+use rustls::CertificateError::{NotValidForName, NotValidForNameContext};
+use tidegate_http::internal::CertificateHints;
 use tidegate_store::StoreErrorKind::{Damaged, Denied, Full, Io};
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio_postgres::error::{DbError, SqlState};
@@ -10,6 +12,10 @@ use tokio_postgres::types::FromSql;
 use tokio_postgres::{Error, Row};
 
 const READ_ONLY: &str = "the server is read-only; use the primary, or list all servers in the URL";
+
+/// On a machine without CA certificates, the error is an unknown CA, which `sslrootcert` also fixes.
+const HINTS: CertificateHints =
+    CertificateHints { ca_setting: Some("`sslrootcert` in the URL"), host_setting: "the URL", has_authorities: true };
 
 /// A failed request.
 pub(crate) enum Failure {
@@ -87,13 +93,12 @@ fn explain_server(error: &DbError) -> (StoreErrorKind, String) {
 fn explain_client(error: &Error) -> (StoreErrorKind, String) {
     match tidegate_http::tls::failure(error) {
         Some(rustls::Error::InvalidCertificate(cause)) => {
-            let advice = if format!("{cause:?}").contains("UnsupportedCertVersion") {
-                "it has X.509 version 1; issue it again with a subjectAltName, which makes it version 3"
+            let alternative = if matches!(cause, NotValidForName | NotValidForNameContext { .. }) {
+                "; to accept any name from the CA in `sslrootcert`, set `sslmode=verify-ca`"
             } else {
-                "for a private CA, add `sslrootcert=FILE` to the URL; if the certificate does not list the host name, \
-                 also set `sslmode=verify-ca`"
+                ""
             };
-            return (Denied, format!("its certificate is not trusted ({cause}); {advice}"));
+            return (Denied, format!("its certificate is not trusted: it {}{alternative}", HINTS.explain(cause)));
         }
         Some(cause) => return (Io, format!("TLS failed: {cause}")),
         None => {}

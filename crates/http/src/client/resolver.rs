@@ -19,19 +19,30 @@ const MAX_HOSTS: usize = 1024;
 type Answer = Result<Vec<SocketAddr>, DnsError>;
 type Lookup = dyn Fn(String) -> Pin<Box<dyn Future<Output = Answer> + Send>> + Send + Sync;
 
+/// A failed DNS lookup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum DnsError {
+pub enum DnsError {
+    /// The name does not exist or has no address.
     #[error("the host name does not resolve")]
     UnknownHost,
+    /// DNS has failed.
     #[error("the host name does not resolve, because DNS is unavailable")]
     Unavailable,
+    /// The lookup has exceeded its time limit.
     #[error("the DNS lookup timed out")]
     TimedOut,
 }
 
-pub(super) struct Resolver {
+/// A DNS resolver that falls back to the last known addresses.
+pub struct Resolver {
     lookup: Box<Lookup>,
     hosts: Mutex<HashMap<String, Arc<watch::Sender<Host>>>>,
+}
+
+impl std::fmt::Debug for Resolver {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Resolver").finish_non_exhaustive()
+    }
 }
 
 #[derive(Default)]
@@ -51,13 +62,15 @@ impl Drop for PendingLookup {
 }
 
 impl Resolver {
-    pub(super) fn system() -> Self {
+    /// Creates a resolver that queries the operating system.
+    pub fn system() -> Self {
         Self::new(|name| async {
             tokio::task::spawn_blocking(move || system_lookup(&name)).await.unwrap_or(Err(DnsError::Unavailable))
         })
     }
 
-    pub(super) fn new<F>(lookup: impl Fn(String) -> F + Send + Sync + 'static) -> Self
+    /// Creates a resolver that calls `lookup`.
+    pub fn new<F>(lookup: impl Fn(String) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Answer> + Send + 'static,
     {
@@ -65,7 +78,10 @@ impl Resolver {
     }
 
     /// Returns the addresses of `name` within `limit`, with port 0.
-    pub(super) async fn resolve(&self, name: &str, limit: Duration) -> Answer {
+    ///
+    /// # Errors
+    /// If the name does not exist, or DNS fails and there are no earlier addresses.
+    pub async fn resolve(&self, name: &str, limit: Duration) -> Answer {
         if let Ok(address) = name.parse::<IpAddr>() {
             return Ok(vec![(address, 0).into()]);
         }

@@ -36,7 +36,12 @@ impl Hints {
         let peer = self.peer.unwrap_or("server");
         let identity = self.choose("the `client_certificate`", "the client certificate");
         let problem = match error {
-            Error::InvalidCertificate(error) => return format!("the {peer}'s certificate {}", self.certificate(error)),
+            Error::InvalidCertificate(error) => {
+                let ca_setting = self.peer.map(|_| "`ca_file`");
+                let hints =
+                    CertificateHints { ca_setting, host_setting: "the URL", has_authorities: self.has_authorities };
+                return format!("the {peer}'s certificate {}", hints.explain(error));
+            }
             Error::AlertReceived(Alert::CertificateRequired) => self.choose(
                 "requires a client certificate; set `client_certificate` and `client_key`",
                 "requires a client certificate; use an address that needs none",
@@ -65,23 +70,45 @@ impl Hints {
         format!("the {peer} {problem}")
     }
 
-    fn certificate(self, error: &CertificateError) -> String {
-        let problem = match (error, webpki_error(error)) {
-            _ if !self.has_authorities => self.choose(
-                "cannot be verified: this machine has no certificate authorities; set `ca_file` or install ca-certificates",
-                "cannot be verified: this machine has no certificate authorities; install ca-certificates",
+    fn choose(self, with_settings: &'static str, without: &'static str) -> &'static str {
+        if self.peer.is_some() { with_settings } else { without }
+    }
+}
+
+/// The settings that a client's certificate errors refer to.
+#[derive(Debug, Clone, Copy)]
+pub struct CertificateHints {
+    /// The setting for CA certificates, if the client has one.
+    pub ca_setting: Option<&'static str>,
+    /// The setting that contains the host name.
+    pub host_setting: &'static str,
+    /// Whether the client trusts any CA.
+    pub has_authorities: bool,
+}
+
+impl CertificateHints {
+    /// Returns the problem and the next step, to follow a subject such as "the certificate".
+    pub fn explain(self, error: &CertificateError) -> String {
+        let host = self.host_setting;
+        let set_ca = |rest: &str, otherwise: &str| {
+            self.ca_setting.map_or_else(|| otherwise.to_owned(), |setting| format!("set {setting} {rest}"))
+        };
+        let problem: &str = match (error, webpki_error(error)) {
+            _ if !self.has_authorities => &format!(
+                "cannot be verified: this machine has no certificate authorities; {}",
+                set_ca("or install ca-certificates", "install ca-certificates")
             ),
-            (CertificateError::UnknownIssuer, _) => self.choose(
-                "is signed by an unknown authority; set `ca_file` to the authority that signed it",
-                "is signed by an unknown authority; add that authority to those of this machine",
+            (CertificateError::UnknownIssuer, _) => &format!(
+                "is signed by an unknown authority; {}",
+                set_ca("to the authority that signed it", "add that authority to those of this machine")
             ),
-            (CertificateError::BadSignature, _) => self.choose(
-                "has a signature that does not match its authority; set `ca_file` to the current authority",
-                "has a signature that does not match its authority; add the current authority to those of this machine",
+            (CertificateError::BadSignature, _) => &format!(
+                "has a signature that does not match its authority; {}",
+                set_ca("to the current authority", "add the current authority to those of this machine")
             ),
-            (_, Some(webpki::Error::CaUsedAsEndEntity)) => self.choose(
-                "is self-signed or that of an authority; set `ca_file` to this certificate",
-                "is self-signed or that of an authority; add it to the authorities of this machine",
+            (_, Some(webpki::Error::CaUsedAsEndEntity)) => &format!(
+                "is self-signed or that of an authority; {}",
+                set_ca("to this certificate", "add it to the authorities of this machine")
             ),
             (CertificateError::Expired | CertificateError::ExpiredContext { .. }, _) => {
                 "is expired; renew it or the expired certificate in its chain, or correct this machine's clock"
@@ -90,14 +117,14 @@ impl Hints {
                 "is not valid yet; check the clocks of this machine and of the issuer"
             }
             (CertificateError::NotValidForNameContext { presented, .. }, _) if presented.is_empty() => {
-                "has no subject alternative name; reissue it with the host of the URL in `subjectAltName`"
+                "has no subject alternative name; reissue it with the host name in `subjectAltName`"
             }
             (CertificateError::NotValidForNameContext { presented, .. }, _) => &format!(
-                "is issued for another name than the one in the URL: {}; use one of these, or reissue it",
+                "is issued for another name than the one in {host}: {}; use one of these, or reissue it",
                 names(presented)
             ),
             (CertificateError::NotValidForName, _) => {
-                "is issued for another name than the one in the URL; correct the URL, or reissue it"
+                &format!("is issued for another name than the one in {host}; correct {host}, or reissue it")
             }
             (CertificateError::Revoked, _) => "is revoked; replace it",
             (
@@ -106,7 +133,7 @@ impl Hints {
                 _,
             ) => "uses an unsupported algorithm; reissue it with SHA-256, and RSA 2048 or ECDSA P-256",
             (_, Some(webpki::Error::UnsupportedCertVersion)) => {
-                "is not X.509 version 3; reissue it with the host of the URL in `subjectAltName`"
+                "is not X.509 version 3; reissue it with the host name in `subjectAltName`"
             }
             _ => {
                 "is not valid for a TLS server; check its chain and its key usage (`serverAuth`) with `openssl verify \
@@ -114,10 +141,6 @@ impl Hints {
             }
         };
         problem.to_owned()
-    }
-
-    fn choose(self, with_settings: &'static str, without: &'static str) -> &'static str {
-        if self.peer.is_some() { with_settings } else { without }
     }
 }
 

@@ -94,7 +94,7 @@ async fn tls_verifies_the_certificate_with_a_private_authority() {
         "SELECT bool_and(ssl) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE usename = 'tidegate'";
     assert_eq!(server.query(encrypted), "t");
 
-    assert_error(database(&url.replace("127.0.0.1", "localhost")).check().await, Denied, "not valid for name");
+    assert_error(database(&url.replace("127.0.0.1", "localhost")).check().await, Denied, "another name");
     let unlisted = url.replace("127.0.0.1", "localhost");
     database(&unlisted.replace("verify-full", "verify-ca")).check().await.expect("the name is not checked");
     assert_error(database(&unlisted.replace("verify-full", "require")).check().await, Denied, "sslmode=verify-ca");
@@ -105,7 +105,11 @@ async fn tls_verifies_the_certificate_with_a_private_authority() {
         let url = format!("{}?sslmode=verify-ca&sslrootcert={authorities}", server.url());
         assert_error(database(&url).check().await, Denied, "not trusted");
     }
-    assert_error(database(&format!("{}?sslmode=require", server.url())).check().await, Denied, "sslrootcert=FILE");
+    assert_error(
+        database(&format!("{}?sslmode=require", server.url())).check().await,
+        Denied,
+        "unknown authority; set `sslrootcert`",
+    );
     let plain = shard(&format!("{}?sslmode=disable&sslrootcert={}", server.url(), file.display()), "default");
     plain.status().await.expect("a status");
     assert_eq!(server.query(encrypted), "f");
@@ -123,4 +127,25 @@ async fn a_slow_login_works_with_hostaddr_a_password_file_and_connect_timeout() 
     let pairs = format!("host=db.invalid hostaddr=127.0.0.1 port={port} user=tidegate passfile={}", file.display());
     assert_error(database_with_exact_url(&pairs).check().await, Io, "raise `connect_timeout`");
     database_with_exact_url(&format!("{pairs} connect_timeout=60")).check().await.expect("connected");
+}
+
+#[tokio::test]
+async fn only_a_wrong_name_suggests_verify_ca() {
+    let mut server = Postgres::start();
+    let file = server.folder().join("ca.pem");
+    let key = KeyPair::generate().expect("a key");
+    for (name, expiry_year, expected) in
+        [("127.0.0.1", 2001, "is expired; renew it"), ("db.example", 3000, "the one in the URL: db.example;")]
+    {
+        let mut parameters = CertificateParams::new([name.to_owned()]).expect("a name");
+        parameters.not_after = rcgen::date_time_ymd(expiry_year, 1, 1);
+        let certificate = parameters.self_signed(&key).expect("a certificate").pem();
+        server.enable_tls(&certificate, &key.serialize_pem());
+        std::fs::write(&file, certificate).expect("written");
+        let result =
+            database(&format!("{}?sslmode=require&sslrootcert={}", server.url(), file.display())).check().await;
+        let message = result.as_ref().expect_err(expected).to_string();
+        assert_error(result, Denied, expected);
+        assert_eq!(message.contains("sslmode=verify-ca"), name == "db.example", "{message}");
+    }
 }

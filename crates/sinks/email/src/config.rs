@@ -11,6 +11,7 @@ use rustls::pki_types::ServerName;
 use serde::{Deserialize, Deserializer};
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, PathConfig, SettingError, SettingErrorKind};
+use tidegate_http::internal::{CertificateHints, Resolver};
 use tidegate_http::tls::{self, Tls};
 use tidegate_http::{HttpTransport, is_loopback};
 use tidegate_sink::{Registration, Setup};
@@ -104,7 +105,7 @@ impl EmailConfig {
         Ok(EmailSink::new(server, login, composer))
     }
 
-    fn server(&self, timeout: Duration) -> Result<Server, SettingError> {
+    pub(crate) fn server(&self, timeout: Duration) -> Result<Server, SettingError> {
         let host =
             self.host.as_deref().ok_or_else(|| missing("host", "the SMTP server, such as \"smtp.example.com\""))?;
         let bare_host = host.trim_matches(['[', ']']).to_owned();
@@ -121,8 +122,18 @@ impl EmailConfig {
         if let Some(hello) = self.hello.as_ref().filter(|hello| !is_word(hello, 255)) {
             return Err(invalid("hello", format!("`hello` is {hello:?}; expected a host name")));
         }
-        let connector = Arc::new(self.trust()?.config).into();
-        Ok(Server { host: bare_host, name, port, tls: self.tls, connector, hello: self.hello.clone(), timeout })
+        let Tls { config, has_authorities, .. } = self.trust()?;
+        Ok(Server {
+            host: bare_host,
+            name,
+            port,
+            tls: self.tls,
+            resolver: Resolver::system(),
+            connector: Arc::new(config).into(),
+            hints: CertificateHints { ca_setting: Some("`ca_file`"), host_setting: "`host`", has_authorities },
+            hello: self.hello.clone(),
+            timeout,
+        })
     }
 
     fn trust(&self) -> Result<Tls, SettingError> {

@@ -1,13 +1,14 @@
 //! Connects to the SMTP server, and sets up TLS.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use rustls::pki_types::ServerName;
+use tidegate_http::internal::{CertificateHints, Resolver};
 use tidegate_http::tls;
 use tidegate_sink::{SinkError, SinkErrorKind};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::TlsMode;
@@ -22,7 +23,9 @@ pub(crate) struct Server {
     pub(crate) name: ServerName<'static>,
     pub(crate) port: u16,
     pub(crate) tls: TlsMode,
+    pub(crate) resolver: Resolver,
     pub(crate) connector: TlsConnector,
+    pub(crate) hints: CertificateHints,
     pub(crate) hello: Option<String>,
     pub(crate) timeout: Duration,
 }
@@ -33,7 +36,7 @@ impl Server {
         let unreachable = |error| {
             SinkError::new(SinkErrorKind::Unreachable, format!("cannot connect to {}", self.label())).with_source(error)
         };
-        let socket = limited(self.timeout, self.connect()).await.map_err(unreachable)?;
+        let socket = self.connect().await.map_err(unreachable)?;
         let hello = match (&self.hello, socket.local_addr().map_err(unreachable)?.ip()) {
             (Some(name), _) => format!("EHLO {name}"),
             (None, IpAddr::V4(address)) => format!("EHLO [{address}]"),
@@ -58,8 +61,14 @@ impl Server {
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
+        let addresses = self.resolver.resolve(&self.host, self.timeout).await.map_err(io::Error::other)?;
+        limited(self.timeout, self.connect_to_any(addresses)).await
+    }
+
+    async fn connect_to_any(&self, addresses: Vec<SocketAddr>) -> io::Result<TcpStream> {
         let mut failure = io::Error::other("the host has no address");
-        for address in lookup_host((self.host.as_str(), self.port)).await? {
+        for mut address in addresses {
+            address.set_port(self.port);
             match limited(CONNECT_TIMEOUT, TcpStream::connect(address)).await {
                 Ok(socket) => return socket.set_nodelay(true).map(|()| socket),
                 Err(error) => failure = error,
@@ -88,10 +97,10 @@ impl Server {
     fn handshake_error(&self, error: io::Error) -> SinkError {
         let server = self.label();
         let failure = match tls::failure(&error) {
-            Some(rustls::Error::InvalidCertificate(_)) => SinkError::new(
-                SinkErrorKind::Misconfigured,
-                format!("the certificate of {server} is not trusted; check `host`, or set `ca_file` to its authority"),
-            ),
+            Some(rustls::Error::InvalidCertificate(cause)) => {
+                let context = format!("the certificate of {server} is not trusted: it {}", self.hints.explain(cause));
+                return SinkError::new(SinkErrorKind::Misconfigured, context);
+            }
             Some(rustls::Error::InvalidMessage(_)) => SinkError::new(
                 SinkErrorKind::Misconfigured,
                 format!("{server} does not respond with TLS; check `port` and `tls` (port 587 needs \"starttls\")"),
@@ -104,4 +113,34 @@ impl Server {
 
 async fn greet(connection: &mut Connection, hello: &str) -> Result<Reply, SinkError> {
     connection.command(hello).await?.require_success("EHLO", "set `hello` to the full name of this machine")
+}
+
+// Other systems have only one IPv4 loopback address.
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use std::net::TcpListener;
+    use std::sync::Mutex;
+
+    use tidegate_http::internal::DnsError;
+
+    use super::*;
+    use crate::EmailConfig;
+
+    #[tokio::test]
+    async fn follows_a_changed_address_and_keeps_it_while_dns_fails() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let old = listener.local_addr().expect("an address");
+        let new = SocketAddr::from(([127, 0, 0, 2], old.port()));
+        let _moved = TcpListener::bind(new).expect("a free port");
+        let config = EmailConfig { host: Some("localhost".into()), port: Some(old.port()), ..EmailConfig::default() };
+        let mut server = config.server(Duration::from_secs(30)).expect("valid settings");
+        let answers = Mutex::new([old, new].into_iter().map(|address| vec![SocketAddr::new(address.ip(), 0)]));
+        server.resolver = Resolver::new(move |_| {
+            std::future::ready(answers.lock().expect("a lock").next().ok_or(DnsError::Unavailable))
+        });
+        for expected in [old, new, new] {
+            assert_eq!(server.connect().await.expect("a connection").peer_addr().expect("an address"), expected);
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! The e-mail sink against a mock of an SMTP server.
 
+mod certificates;
 mod login;
 mod messages;
 mod mock;
