@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
 /// The number of requests that a delivery may run at once. A sink keeps it between deliveries.
@@ -14,12 +15,24 @@ use tokio::time::{Instant, sleep_until};
 pub struct Concurrency {
     limit: AtomicUsize,
     max: usize,
+    total: Option<Semaphore>,
 }
 
 impl Concurrency {
     /// Creates a limit that grows up to `max`.
     pub fn new(max: usize) -> Self {
-        Self { limit: AtomicUsize::new(1), max }
+        Self { limit: AtomicUsize::new(1), max, total: None }
+    }
+
+    /// Limits the requests of all deliveries together, if `total` is set.
+    pub fn with_total(self, total: Option<u16>) -> Self {
+        let Some(total) = total.map(|total| usize::from(total.max(1))) else { return self };
+        Self { max: self.max.min(total), total: Some(Semaphore::new(total)), ..self }
+    }
+
+    /// Waits until the total allows another request. Keep the result until its response.
+    pub async fn acquire(&self) -> Option<SemaphorePermit<'_>> {
+        self.total.as_ref()?.acquire().await.ok()
     }
 
     /// Returns the current limit, at least 1.
@@ -62,5 +75,19 @@ impl Quota {
         if end > now + Self::BURST {
             sleep_until(end - Self::BURST).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn total_limits_the_requests_of_all_deliveries() {
+        let concurrency = Concurrency::new(10).with_total(Some(2));
+        let acquire = async || tokio::time::timeout(Duration::from_secs(1), concurrency.acquire()).await;
+        let running = [acquire().await, acquire().await, acquire().await];
+        assert_eq!(running.map(|result| result.is_ok()), [true, true, false]);
+        assert!(acquire().await.is_ok());
     }
 }

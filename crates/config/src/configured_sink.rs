@@ -56,7 +56,9 @@ impl ConfiguredSink {
     /// Replaces the limits in the profile. The router enforces them.
     pub(crate) fn with_limits(mut self, rate: Option<Rate>, concurrency: Option<usize>) -> Self {
         self.profile = rate.into_iter().fold(self.profile, Profile::with_rate);
-        self.profile = concurrency.into_iter().fold(self.profile, Profile::with_concurrency);
+        let set =
+            if self.profile.has_strict_order() { Profile::with_issue_concurrency } else { Profile::with_concurrency };
+        self.profile = concurrency.into_iter().fold(self.profile, set);
         self
     }
 }

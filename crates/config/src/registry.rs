@@ -69,7 +69,7 @@ impl Registry {
         let build: Factory<Box<dyn Sink>> = Box::new(move |section| {
             let mut settings = section.parse()?;
             (registration.set_external_url)(&mut settings, &section.external_url);
-            registration.build(settings).map_err(|error| refuse_setting(section, &error))
+            registration.build_limited(settings, section.concurrency).map_err(|error| refuse_setting(section, &error))
         });
         self.sinks.insert(kind.to_owned(), SinkEntry { metadata, build });
         self

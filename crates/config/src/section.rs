@@ -41,6 +41,8 @@ pub struct Section<'a> {
     pub(crate) intervals: Intervals,
     /// `status.external_url`, for the templates of an integration, a route, a rule or a check.
     pub(crate) external_url: String,
+    /// The key `concurrency` of an integration.
+    pub(crate) concurrency: Option<u16>,
     pub(crate) rule: RefCell<String>,
     parsed: Cell<bool>,
     /// The common keys that the component has read as its own settings.
@@ -59,6 +61,7 @@ impl<'a> Section<'a> {
             common: common.to_vec(),
             intervals: Intervals::default(),
             external_url: String::new(),
+            concurrency: None,
             rule: RefCell::default(),
             parsed: Cell::new(false),
             own_keys: RefCell::default(),

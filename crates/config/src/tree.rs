@@ -6,6 +6,8 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
+use crate::keys::OVERRIDE;
+
 /// A range of bytes.
 pub(crate) type Span = Range<usize>;
 
@@ -57,12 +59,21 @@ impl PartialEq for Node {
 }
 
 impl Node {
-    /// Returns a hash that is the same for equal nodes. It is saved, so it must never change.
+    /// Returns a hash of a detector's table without its texts. It is saved, so it must never change.
     pub(crate) fn fingerprint(&self) -> u32 {
+        self.hash_without(&["remedy", "summary"])
+    }
+
+    fn hash_without(&self, texts: &[&str]) -> u32 {
         let text = match &self.value {
-            Value::List(items) => format!("{:?}", items.iter().map(Self::fingerprint).collect::<Vec<_>>()),
+            Value::List(items) => {
+                format!("{:?}", items.iter().map(|item| item.hash_without(texts)).collect::<Vec<_>>())
+            }
             Value::Table(table) => {
-                let entries = table.entries.iter().map(|(key, node)| (&key.name, node.fingerprint()));
+                let settings = table.entries.iter().filter(|(key, _)| !texts.contains(&&*key.name));
+                // In other tables, such as `labels`, these names are the user's.
+                let entries = settings
+                    .map(|(key, node)| (&key.name, node.hash_without(if key.name == OVERRIDE { texts } else { &[] })));
                 format!("{:?}", entries.collect::<BTreeMap<_, _>>())
             }
             other => format!("{other:?}"),
@@ -166,6 +177,28 @@ impl Value {
             Self::Flag(false) => "false",
             Self::List(_) => "a list",
             Self::Table(_) => "a table",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fingerprint_ignores_only_texts() {
+        let hash = |text: &str| {
+            let table = Table::new(DeTable::parse(text).expect("valid").into_inner());
+            Node { span: 0..0, value: Value::Table(table) }.fingerprint()
+        };
+        assert_eq!(hash(""), hash("remedy = 'a'\nsummary = 'b'"));
+        for (form, is_text) in [
+            ("override = [{ remedy = 'X' }]", true),
+            ("override = [{ severity = 'X' }]", false),
+            ("labels = { summary = 'X' }", false),
+            ("severity = 'X'", false),
+        ] {
+            assert_eq!(hash(form) == hash(&form.replace('X', "Y")), is_text, "{form}");
         }
     }
 }

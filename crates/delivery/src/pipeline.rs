@@ -22,6 +22,7 @@ mod preview;
 mod reason;
 mod recipient;
 mod releases;
+mod rise;
 mod saved;
 mod select;
 mod services;
@@ -60,9 +61,10 @@ pub use state::RecipientState;
 pub(crate) use thread::Placement;
 
 use crate::{AlertLane, InhibitRule, Inhibitions, Mute, sooner};
-use chains::{Before, Chains};
+use chains::Chains;
 use escalations::{Escalation, Step};
 use recipient::{Path, separate_ids};
+use rise::Rise;
 use targets::Targets;
 
 /// The part of the decision that all integrations share: the holds, and the issues to look at again.
@@ -135,13 +137,18 @@ impl Pipeline {
         let new_events = self.events.len();
         for (number, event) in self.take_changed(recipients, ledger, now).into_iter().enumerate() {
             let Some(issue) = as_issue(&event) else { continue };
+            let before = self.chains.observe(issue);
+            let rise = before.and_then(|before| Rise::new(issue, before, recipients, &self.holds, now));
             for recipient in recipients.iter_mut() {
                 recipient.pass_on(issue, &self.holds, ledger, now);
+                if let Some(rise) = &rise {
+                    recipient.follow_rise(issue, rise, now, &mut effects);
+                }
                 paths.push(recipient.route(&self.holds, issue, now, &mut effects));
             }
             separate_ids(recipients, &paths, issue);
             let steps = steps(recipients, &paths, issue, now);
-            let before = self.chains.observe(issue);
+            effects.changes.extend(rise.as_ref().and_then(|rise| self.chains.unmute(issue, rise)));
             if issue.is_closed() {
                 effects.changes.extend(self.chains.close(issue, longest_delay(recipients, &steps, issue)));
             } else {
@@ -154,7 +161,8 @@ impl Pipeline {
                     arrivals::update(issue, self.chains.arrivals(&issue.key), recipients, &paths, has_changed, now);
                 effects.changes.extend(self.chains.set_arrivals(issue, arrivals));
             }
-            let escalations = self.escalate(issue, recipients, &steps, before, now, &mut effects.changes);
+            let restarts = rise.is_some_and(|rise| rise.begins_chain);
+            let escalations = self.escalate(issue, recipients, &steps, restarts, now, &mut effects.changes);
             for (index, (recipient, path)) in recipients.iter_mut().zip(paths.drain(..)).enumerate() {
                 recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
             }
@@ -251,14 +259,13 @@ impl Pipeline {
         issue: &IssueEvent,
         recipients: &[Recipient<'_>],
         steps: &'a [Step],
-        before: Option<Before>,
+        restarts: bool,
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
     ) -> BTreeMap<usize, Escalation<'a>> {
         if issue.is_closed() || steps.is_empty() {
             return BTreeMap::new();
         }
-        let restarts = before.is_some_and(|before| begins_chain(recipients, issue, before, now));
         let start = self.chains.start(issue, steps, restarts, now, changes);
         let integration = |step: &Step| recipients[step.recipient].integration();
         let escalation = |step: &Step| {
@@ -320,13 +327,6 @@ fn longest_delay(recipients: &[Recipient<'_>], steps: &[Step], issue: &IssueEven
         }
     }
     longest
-}
-
-/// Returns whether a rise ends an acknowledgement, or brings in an integration without `escalate_after`.
-fn begins_chain(recipients: &[Recipient<'_>], issue: &IssueEvent, before: Before, now: DateTime<Utc>) -> bool {
-    let lower = IssueEvent { severity: before.severity, ..issue.clone() };
-    before.severity < issue.severity
-        && (before.was_acknowledged || recipients.iter().any(|recipient| recipient.is_brought_in(issue, &lower, now)))
 }
 
 /// Returns the issues whose delivery has ended in a way that matters to a later step.

@@ -55,7 +55,7 @@ pub(crate) struct Quotient {
 
 impl Default for Term {
     fn default() -> Self {
-        Self { is_single: false, ..Self::new(f64::NAN, i64::MIN) }
+        Self { value: f64::NAN, at: i64::MIN, labels: 0, is_single: false }
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{Field, Setup, Sink};
 const STORM_LIMIT: u16 = 10;
 
 /// Builds a sink from its settings.
-type Build<C> = Box<dyn Fn(C) -> Result<Box<dyn Sink>, SettingError> + Send + Sync>;
+type Build<C> = Box<dyn Fn(C, Option<u16>) -> Result<Box<dyn Sink>, SettingError> + Send + Sync>;
 
 /// A type of sink for configuration files, with the settings `C`.
 ///
@@ -75,12 +75,22 @@ impl<C> Registration<C> {
         name: &'static str,
         build: impl Fn(C) -> Result<S, SettingError> + Send + Sync + 'static,
     ) -> Self {
+        Self::parallel(name, move |settings, _| build(settings))
+    }
+
+    /// Like [`new`](Self::new), for a sink that sends several requests in one call. `build` also receives the configured
+    /// `concurrency`, because the router can only limit the calls.
+    #[doc(hidden)]
+    pub fn parallel<S: Sink + 'static>(
+        name: &'static str,
+        build: impl Fn(C, Option<u16>) -> Result<S, SettingError> + Send + Sync + 'static,
+    ) -> Self {
         Self {
             name,
             aliases: Vec::new(),
             metadata: Metadata { storm_limit: STORM_LIMIT, ..Metadata::default() },
             set_external_url: |_, _| {},
-            build: Box::new(move |settings| Ok(Box::new(build(settings)?))),
+            build: Box::new(move |settings, concurrency| Ok(Box::new(build(settings, concurrency)?))),
         }
     }
 
@@ -131,7 +141,13 @@ impl<C> Registration<C> {
     /// # Errors
     /// If a setting is missing or invalid.
     pub fn build(&self, settings: C) -> Result<Box<dyn Sink>, SettingError> {
-        (self.build)(settings)
+        self.build_limited(settings, None)
+    }
+
+    /// Like [`build`](Self::build), with the configured `concurrency`.
+    #[doc(hidden)]
+    pub fn build_limited(&self, settings: C, concurrency: Option<u16>) -> Result<Box<dyn Sink>, SettingError> {
+        (self.build)(settings, concurrency)
     }
 }
 

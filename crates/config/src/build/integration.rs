@@ -70,6 +70,7 @@ impl Builder<'_> {
         if concurrency.is_some_and(|calls| !(1..=256).contains(&calls)) {
             section.refuse_at("concurrency", "`concurrency` must be from 1 to 256 requests");
         }
+        section.concurrency = concurrency;
         let route_defaults = routes::defaults(&section);
         let entry = word.as_ref().and_then(|word| self.registry.sinks.get(self.registry.resolve(word)));
         let declared = entry.map(|entry| entry.metadata.fields.as_slice()).unwrap_or_default();

@@ -16,6 +16,8 @@ const LONGEST_WAIT: Duration = Duration::from_hours(24);
 const LONG: TimeDelta = TimeDelta::minutes(5);
 /// How long a service must reject events until an issue opens. If only one event is invalid, another may pass in that time.
 const REJECTING: Duration = Duration::from_secs(3);
+/// How long a service can throttle all requests until the integration is shown as failing.
+const BRIEF_THROTTLING: Duration = Duration::from_secs(5);
 /// How long an outage has quick retries. Most restarts of a service end in this time.
 const QUICK_PERIOD: Duration = Duration::from_secs(30);
 /// The wait of the gate before a quick retry.
@@ -41,6 +43,8 @@ pub struct Gate {
     /// The calls that were running at the last counted failure. Their failures have the same cause.
     overlapping: usize,
     failing_since: Option<DateTime<Utc>>,
+    /// The time of the last failure.
+    failed_at: Option<DateTime<Utc>>,
     shut: Option<Shut>,
     last_error: Option<SinkError>,
     checks_rejections: bool,
@@ -123,6 +127,7 @@ impl Gate {
             failures: 0,
             overlapping: 0,
             failing_since: None,
+            failed_at: None,
             shut: None,
             last_error: None,
             checks_rejections: false,
@@ -194,9 +199,16 @@ impl Gate {
         match (self.shut, self.failing_since) {
             (Some(Shut { since, next_try: None }), _) => Health::Stopped { since, why: why() },
             (Some(Shut { since, .. }), _) => Health::Paused { since, why: why() },
-            (None, Some(since)) => Health::Failing { since, why: why() },
-            (None, None) => Health::Working,
+            (None, Some(since)) if !self.is_briefly_throttled(since) => Health::Failing { since, why: why() },
+            (None, _) => Health::Working,
         }
+    }
+
+    /// Returns whether the only failure is a rate limit, and the next attempt is only seconds after its start.
+    fn is_briefly_throttled(&self, since: DateTime<Utc>) -> bool {
+        self.rejecting.is_none()
+            && self.last_error.as_ref().is_some_and(|error| error.kind() == SinkErrorKind::Throttled)
+            && self.failed_at.max(self.hold_until) <= Some(later(since, BRIEF_THROTTLING))
     }
 
     /// Returns the number of running deliveries.
@@ -300,6 +312,7 @@ impl Gate {
             return;
         }
         self.last_error = Some(error.clone());
+        self.failed_at = Some(now);
         if error.is_of_item() {
             // The service responds, and the credentials are valid. Other events need not wait.
             self.shut = None;

@@ -12,7 +12,7 @@ use crate::lane::Fingerprint;
 /// A recipient with an `escalate_after` for an issue. It is saved, because the edit can come with a restart.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Arrival {
-    recipient: RecipientId,
+    pub(super) recipient: RecipientId,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     responders: Vec<Fingerprint>,
     /// The time of the edit or the end of the mute; `None` if the recipient has had the issue without these.

@@ -19,6 +19,7 @@ use super::HoldReason;
 use super::arrivals::Arrival;
 use super::decide::{closed_at, received_at};
 use super::escalations::Step;
+use super::rise::Rise;
 use super::timers::Timers;
 use crate::later;
 use crate::saved::record::Record;
@@ -246,6 +247,16 @@ impl Chains {
             changes.push(self.update(issue, |chain| chain.open = Some(open)));
         }
         if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
+    }
+
+    /// Ends the mutes that an issue has risen out of, without restarting any timer.
+    pub(super) fn unmute(&mut self, issue: &IssueEvent, rise: &Rise) -> Option<Change> {
+        (!rise.unmuted.is_empty() && self.all.contains_key(&issue.key)).then(|| {
+            self.update(issue, |chain| {
+                chain.open.iter_mut().for_each(|open| open.is_held = false);
+                chain.arrivals.retain(|arrival| !rise.unmuted.contains(&arrival.recipient.integration));
+            })
+        })
     }
 
     /// Gives a new issue the times of another one, unless that is held.

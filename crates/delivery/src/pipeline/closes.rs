@@ -5,6 +5,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use tidegate_sink::{Keeps, Profile};
 
 use super::decide::{closed_at, returns_in_time, was_due};
+use super::group_text::is_digest;
 use crate::Timing;
 use crate::lane::{Outbox, Progress};
 
@@ -30,8 +31,9 @@ pub(crate) fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'
 /// Returns whether `send_resolved` lets a close be sent. It omits no close that only edits a message.
 pub(super) fn is_allowed(progress: Progress<'_>, timing: &Timing, profile: &Profile) -> bool {
     let edits_messages = profile.keeps() != Keeps::Alerts && !profile.has_separate_updates();
-    // A pager would add the alert for the new recipients to the old one.
-    timing.send_resolved || is_moved(progress) || (edits_messages && progress.delivered().receipt.is_some())
+    // A pager would add the alert for the new recipients to the old one. The members of a digest move to other keys.
+    let must_end = is_moved(progress) && !progress.key().is_some_and(is_digest);
+    timing.send_resolved || must_end || (edits_messages && progress.delivered().receipt.is_some())
 }
 
 fn is_moved(progress: Progress<'_>) -> bool {

@@ -238,6 +238,14 @@ impl Groups {
         }
     }
 
+    /// Takes an issue out of its group, because it gets an alert of its own.
+    pub(super) fn move_out(&mut self, member: &IssueKey, effects: &mut Effects) {
+        if let Some(id) = self.position(member, None).filter(|_| self.lists(member)) {
+            self.all[id].move_out(member, effects);
+        }
+        self.remove(member);
+    }
+
     /// Returns the progress of the group of a member.
     pub(super) fn progress<'a>(&self, member: &IssueKey, outbox: &'a Outbox) -> Option<Progress<'a>> {
         self.find(member, None)?.progress(outbox)

@@ -10,11 +10,12 @@ use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::internal::saved;
-use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, text};
+use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
 
 pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
 use super::escalations::{Escalation, FAILING_FOR, Step, StepDelivery, Wait};
+use super::rise::Rise;
 use super::services::shared_incident;
 use super::{Effects, Hold, HoldReason, Holds, Placement, RecipientState, Singles, as_issue, closes, is_group};
 use crate::deprecated::Standalone;
@@ -157,14 +158,19 @@ impl<'a> Recipient<'a> {
         self.integration.select(issue).ok().map(|selection| selection.timing.escalate_after)
     }
 
-    /// Returns whether a rise makes this integration a first step. `lower`: the issue with its severity before.
-    pub(super) fn is_brought_in(&self, issue: &IssueEvent, lower: &IssueEvent, now: DateTime<Utc>) -> bool {
-        let is_first = |issue| self.escalate_after(issue) == Some(Duration::ZERO);
-        is_first(issue) && !is_first(lower) && !self.has_alert(issue, None, now)
+    /// Ends a mute of the lower severity without a delay, and takes a critical issue out of the digest.
+    pub(super) fn follow_rise(&mut self, issue: &IssueEvent, rise: &Rise, now: DateTime<Utc>, effects: &mut Effects) {
+        if rise.unmuted.contains(self.integration.name()) {
+            effects.changes.extend(self.state.releases.forget(issue.episode));
+        }
+        let can_page = issue.severity == Severity::Critical && !issue.waits_to_close();
+        if can_page && self.lane.outbox.leave_digest(issue, self.state.groups.lists(&issue.key), now) {
+            self.state.groups.move_out(&issue.key, effects);
+        }
     }
 
     /// Returns whether the destination may have an alert for an open issue. `identity`: the group of its route.
-    fn has_alert(&self, issue: &IssueEvent, identity: Option<&IssueKey>, now: DateTime<Utc>) -> bool {
+    pub(super) fn has_alert(&self, issue: &IssueEvent, identity: Option<&IssueKey>, now: DateTime<Utc>) -> bool {
         self.state.singles.has_alert(issue, &self.lane.outbox, now) || self.state.groups.has_alert(issue, identity, now)
     }
 

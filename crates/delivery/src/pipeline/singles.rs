@@ -143,8 +143,9 @@ impl Singles {
     /// Returns whether the destination may have an alert for an open issue: its own, or one that it continues.
     pub(super) fn has_alert(&self, issue: &IssueEvent, outbox: &Outbox, now: DateTime<Utc>) -> bool {
         let continues = |single: &Single| continued(issue, &single.timing(), outbox, now).is_some();
-        outbox.progress(issue).is_some_and(|progress| progress.unsent().is_none() && !progress.delivered().in_digest)
-            || self.all.get(&issue.key).is_some_and(continues)
+        let was_sent =
+            |it: Progress<'_>| it.delivered().was_in_digest || (it.unsent().is_none() && !it.delivered().in_digest);
+        outbox.progress(issue).is_some_and(was_sent) || self.all.get(&issue.key).is_some_and(continues)
     }
 
     /// Returns whether the destination has accepted an issue with at least its severity, also in an alert that it continues.

@@ -8,19 +8,17 @@ use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNU
 use tidegate_event::{Event, IssueKey, Labels, Name, Origin, Severity};
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, SINK_UNAVAILABLE,
-    STANDBY_MISSING, STORE_FAILING, Subscription, is_group,
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, MONITORING_DOWN, STANDBY_MISSING, STORE_FAILING, Subscription,
+    is_group,
 };
 
-/// Failures of agents, detectors, integrations and stores concern all clusters.
-const GENERAL_KINDS: [&str; 9] = [
+/// Failures of agents, detectors and stores concern all clusters, as do the issues about an integration.
+const GENERAL_KINDS: [&str; 7] = [
     ALERTS_REFUSED,
     API_INTEGRATIONS_FAILING,
     DETECTOR_FAILING,
-    LISTENER_UNAVAILABLE,
     MONITORING_DOWN,
     SETTING_UNUSABLE,
-    SINK_UNAVAILABLE,
     STANDBY_MISSING,
     STORE_FAILING,
 ];
@@ -81,13 +79,11 @@ impl Subscription {
     }
 
     pub(crate) fn covers_issue(&self, issue: &IssueKey) -> bool {
+        let is_of_integration = || Kind::of(issue).is_some_and(|kind| kind.part == Part::Integration);
         self.covers_cluster(issue.resource().cluster.as_ref())
             || match &self.tenant {
-                None => GENERAL_KINDS.contains(&&**issue.kind()),
-                Some(tenant) => {
-                    saved(issue).source_labels.value(TENANT_LABEL) == Some(tenant)
-                        && Kind::of(issue).is_some_and(|kind| kind.part == Part::Integration)
-                }
+                None => GENERAL_KINDS.contains(&&**issue.kind()) || is_of_integration(),
+                Some(tenant) => saved(issue).source_labels.value(TENANT_LABEL) == Some(tenant) && is_of_integration(),
             }
     }
 

@@ -96,3 +96,13 @@ fn that_an_integration_is_away_is_told_to_every_other_one_whatever_its_clusters(
     let logs = Subscription::new([EventKind::Log]);
     assert_eq!(logs.explain("ops", &away("pager")), Some("issues are not among its sources"));
 }
+
+#[test]
+fn issues_about_an_integration_ignore_the_clusters_but_not_the_tenant() {
+    let subscription = Subscription::new([EventKind::Issue]).with_clusters(["orders"]);
+    for kind in ["listener-unavailable", "sink-unavailable", "test-failed"] {
+        let key = tidegate_event::IssueKey::new(kind, tidegate_event::Resource::new().with_part("pager"));
+        assert!(subscription.covers_issue(&key), "{kind}");
+        assert!(!Subscription { tenant: Some("acme".into()), ..subscription.clone() }.covers_issue(&key), "{kind}");
+    }
+}

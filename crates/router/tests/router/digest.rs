@@ -65,3 +65,18 @@ async fn the_digest_of_a_removed_integration_closes() {
     wait(1).await;
     assert_eq!(router.open().await.len(), 11, "without the digest");
 }
+
+#[tokio::test(start_paused = true)]
+async fn critical_issues_leave_the_digest_up_to_the_limit() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(limited(&ops))).await;
+    publish(&router, &world, 0..NODES, 0.9).await;
+    wait(5).await;
+    publish(&router, &world, 10..NODES, 0.99).await;
+    wait(5).await;
+    router.crash().await;
+    let _router = run(world.router().with_integration(limited(&ops))).await;
+    skip(400).await;
+    let later = ops.accepted().split_off(11);
+    assert_eq!((later.iter().filter(|event| event.starts_with("level")).count(), later.len()), (10, 11), "{later:?}");
+}

@@ -27,6 +27,11 @@ fn pager() -> MockSink {
     MockSink::with(Profile::new("pager").with_keeps(Keeps::Alerts))
 }
 
+/// Returns a pager whose default `update_interval` is 5 minutes.
+fn slow_pager() -> MockSink {
+    MockSink::with(Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(5)))
+}
+
 async fn raise(router: &Running, node: &str, severity: Severity) {
     router.handle.raise(IssueKey::new("full", resource(node)), IssueDetails::new(severity, node)).await.expect("valid");
     wait(1).await;
@@ -60,6 +65,47 @@ async fn rises_of_members_share_one_message_a_minute_also_after_a_restart() {
     let _router = run(builder()).await;
     skip(600).await;
     assert_eq!(timeline(&chat, start), ["0 open", "0 open", "1 higher_severity"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_between_replacements_doubles_and_resets() {
+    let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
+    let builder = || world.router().with_integration(with_settings("pager", &pager, grouped()));
+    let mut router = run(builder()).await;
+    for node in (0..30).chain(48..52) {
+        tokio::time::sleep_until(start + Duration::from_secs(30 * node)).await;
+        raise(&router, &node.to_string(), Severity::Critical).await;
+        if node == 8 {
+            router.crash().await;
+            router = run(builder()).await;
+        }
+    }
+    wait(60).await;
+    assert_eq!(
+        timeline(&pager, start)[1..],
+        [1, 3, 7, 12, 17, 24, 26].map(|minute| format!("{minute} higher_severity"))
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn returning_member_waits_for_the_update_interval_and_delays_no_other() {
+    for (joins_at, expected) in [(120, &[2][..]), (310, &[5, 6])] {
+        let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
+        let settings = grouped().with_group_wait(Duration::from_secs(5));
+        let router =
+            run(world.router().with_steady_issues(false).with_integration(with_settings("pager", &pager, settings)))
+                .await;
+        raise(&router, "a", Severity::Critical).await;
+        raise(&router, "b", Severity::Critical).await;
+        wait(10).await;
+        clear(&router, "b").await;
+        raise(&router, "b", Severity::Critical).await;
+        wait(joins_at).await;
+        raise(&router, "c", Severity::Critical).await;
+        skip(600).await;
+        let expected: Vec<_> = expected.iter().map(|minute| format!("{minute} higher_severity")).collect();
+        assert_eq!(timeline(&pager, start)[1..], expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]

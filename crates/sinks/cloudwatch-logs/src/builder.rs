@@ -1,3 +1,4 @@
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use tidegate_aws::AwsConnection;
@@ -13,8 +14,10 @@ use crate::{CloudWatchLogs, CloudWatchLogsConfig, Oversize};
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
 /// The largest batch in memory, in bytes: a few requests of 1 MiB.
 const BATCH_BYTES: usize = 4 * 1024 * 1024;
-/// The most streams that are written at once. 300 nodes then take three round trips.
-const STREAMS: usize = 128;
+/// The streams that are written at once by default. Alerts may need the same proxy, which often allows only 100 connections.
+const STREAMS: usize = 50;
+/// The valid numbers of streams.
+const STREAM_RANGE: RangeInclusive<usize> = 1..=128;
 
 /// Builds a [`CloudWatchLogs`] sink in code, from a [`CloudWatchLogsConfig`]. Defaults are listed there.
 #[derive(Debug, Clone)]
@@ -22,12 +25,19 @@ pub struct CloudWatchLogsBuilder {
     pub(crate) aws: AwsConnection,
     pub(crate) config: CloudWatchLogsConfig,
     pub(crate) streams: usize,
+    pub(crate) concurrency: Option<u16>,
     pub(crate) event_bytes: usize,
 }
 
 impl CloudWatchLogsBuilder {
     pub(crate) fn new(aws: AwsConnection, config: CloudWatchLogsConfig) -> Self {
-        Self { aws, config, streams: STREAMS, event_bytes: MAX_MESSAGE }
+        Self { aws, config, streams: STREAMS, concurrency: None, event_bytes: MAX_MESSAGE }
+    }
+
+    /// Limits the requests of all deliveries together.
+    pub(crate) fn with_concurrency(self, concurrency: Option<u16>) -> Self {
+        let streams = concurrency.map_or(self.streams, |requests| usize::from(requests).clamp(1, *STREAM_RANGE.end()));
+        Self { streams, concurrency, ..self }
     }
 
     /// Creates the log group if it is missing. It has no retention, so it keeps events until you set one. Without this
@@ -49,7 +59,7 @@ impl CloudWatchLogsBuilder {
         self
     }
 
-    /// Sets the most log streams that are written at the same time, 1 to 128. Default: 128. Each stream gets one request at
+    /// Sets the most log streams that are written at the same time, 1 to 128. Default: 50. Each stream gets one request at
     /// a time.
     pub fn with_streams(mut self, streams: usize) -> Self {
         self.streams = streams;
@@ -69,7 +79,7 @@ impl CloudWatchLogsBuilder {
     pub fn build(self) -> Result<CloudWatchLogs, SettingError> {
         let group = self.config.group()?;
         for (key, value, range) in
-            [("streams", self.streams, 1..=STREAMS), ("event_bytes", self.event_bytes, 1_024..=MAX_MESSAGE)]
+            [("streams", self.streams, STREAM_RANGE), ("event_bytes", self.event_bytes, 1_024..=MAX_MESSAGE)]
         {
             if !range.contains(&value) {
                 let message = format!("`{key}` is {value}; it must be {} to {}", range.start(), range.end());

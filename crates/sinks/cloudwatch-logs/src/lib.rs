@@ -55,7 +55,7 @@
 //!   service refuses a line over 256 KiB and accepts its shortened form, the limit is 256 KiB until the next start.
 //! - If one piece of a split line fails, the earlier pieces are sent again too.
 //! - If a 200 response has an incomplete body, all events count as delivered, including any that AWS has rejected.
-//! - A stream gets one request at a time, and up to 128 streams are written in parallel, within the default quotas of
+//! - A stream gets one request at a time, and up to 50 streams are written in parallel, within the default quotas of
 //!   AWS. A failed request halves that number, and accepted ones restore it.
 //! - A log line can be stored after later ones of its stream during the search for an invalid event. CloudWatch sorts by
 //!   time, so this shows only between lines of the same millisecond.
@@ -68,6 +68,7 @@ mod api;
 mod builder;
 mod config;
 mod deprecated;
+mod failing;
 mod pack;
 mod payload;
 mod probe;

@@ -10,7 +10,8 @@ group_name = "/tidegate"            # must exist
 
 /// Returns the registration of `sink = "cloudwatch-logs"`.
 pub fn registration() -> Registration<CloudWatchLogsConfig> {
-    let registration = Registration::new("cloudwatch-logs", CloudWatchLogsConfig::build_sink)
+    let build = |config: CloudWatchLogsConfig, concurrency| config.builder()?.with_concurrency(concurrency).build();
+    let registration = Registration::parallel("cloudwatch-logs", build)
         .with_alias("awsCloudWatchLogs") // the name in Kurrent Cloud
         .without_storm_limit();
     with_aws_setup(registration, KEYS)

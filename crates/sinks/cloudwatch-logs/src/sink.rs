@@ -1,7 +1,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 use aws_sdk_cloudwatchlogs::Client;
@@ -15,6 +15,7 @@ use tokio::sync::OnceCell;
 use crate::api::{
     ALREADY_ACCEPTED, CREATE_GROUP, CREATE_STREAM, EXISTS, NOT_FOUND, PUT, RejectedEvents, SEQUENCE_TOKEN,
 };
+use crate::failing::FailingStreams;
 use crate::pack::{Options, Request, SMALL_MESSAGE, Stream, pack, streams};
 use crate::{CloudWatchLogsBuilder, CloudWatchLogsConfig, probe};
 
@@ -41,6 +42,7 @@ pub struct CloudWatchLogs {
     /// How often the group was created. It is locked meanwhile, so that parallel streams create it only once.
     group_creations: tokio::sync::Mutex<u64>,
     concurrency: Concurrency,
+    failing: Mutex<FailingStreams>,
     put_quota: Quota,
     create_stream_quota: Quota,
     streak: RefusalStreak,
@@ -89,7 +91,8 @@ impl CloudWatchLogs {
             profile,
             group,
             message_limit: AtomicUsize::new(settings.event_bytes),
-            concurrency: Concurrency::new(settings.streams),
+            concurrency: Concurrency::new(settings.streams).with_total(settings.concurrency),
+            failing: Mutex::default(),
             settings,
             client: OnceCell::new(),
             group_creations: tokio::sync::Mutex::default(),
@@ -101,6 +104,10 @@ impl CloudWatchLogs {
 
     pub(crate) async fn client(&self) -> Result<&Client, SinkError> {
         self.client.get_or_try_init(async || self.settings.aws.config().await.map(Client::new)).await
+    }
+
+    fn failing(&self) -> MutexGuard<'_, FailingStreams> {
+        self.failing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Writes the events of one stream, one request after the other.
@@ -118,6 +125,7 @@ impl CloudWatchLogs {
             match result {
                 Ok(rejected) => {
                     progress.refusals.accepted();
+                    self.failing().accept(&stream.name);
                     self.message_limit.fetch_min(options.limit, Ordering::Relaxed);
                     let items = request.items.into_iter().enumerate();
                     progress.record(items.map(|(index, item)| (item, rejected.outcome(index))));
@@ -140,15 +148,18 @@ impl CloudWatchLogs {
                 Err(PutError::Failed(error)) => {
                     progress.failed.store(true, Ordering::Relaxed);
                     progress.stopped.fetch_or(!self.can_continue_after(&error), Ordering::Relaxed);
+                    let is_alone =
+                        self.failing().fail(&stream.name) && error.kind().backs_off() && error.retry_after().is_none();
+                    let scoped = |error: SinkError| if is_alone { error.of_item() } else { error };
                     // If the lane delays the failed items, it must delay the later ones too, or they would overtake.
                     let later = if error.kind().backs_off() {
                         let later =
                             SinkError::new(SinkErrorKind::Unreachable, "not sent, as an earlier request failed");
-                        Outcome::Failed(later.with_source(error.clone()))
+                        Outcome::Failed(scoped(later.with_source(error.clone())))
                     } else {
                         Outcome::Untouched
                     };
-                    progress.record_all(request.items, &Outcome::Failed(error));
+                    progress.record_all(request.items, &Outcome::Failed(scoped(error)));
                     return progress.record_all(rest(requests), &later);
                 }
                 Err(PutError::Stopped) => {
@@ -173,6 +184,7 @@ impl CloudWatchLogs {
         request: &Request,
         progress: &Progress<'_>,
     ) -> Result<RejectedEvents, PutError> {
+        let _permit = self.concurrency.acquire().await;
         let (mut creations, mut repeated) = (0, false);
         loop {
             self.put_quota.wait().await;
@@ -311,8 +323,7 @@ impl Sink for CloudWatchLogs {
         };
         let mut running = FuturesUnordered::new();
         let mut streams = streams(batch);
-        // A stream that keeps failing would otherwise end each delivery before the others start.
-        streams.sort_by_key(|stream| batch[stream.items[0]].maybe_applied);
+        self.failing().sort(&mut streams);
         for stream in streams {
             while running.len() >= self.concurrency.limit() {
                 running.next().await;

@@ -24,6 +24,8 @@ const CONCURRENCY: usize = 2;
 pub struct CloudWatchMetricsBuilder {
     pub(crate) connection: AwsConnection,
     pub(crate) config: CloudWatchMetricsConfig,
+    /// The limit for the requests of all deliveries together.
+    pub(crate) concurrency: Option<u16>,
 }
 
 impl CloudWatchMetricsBuilder {

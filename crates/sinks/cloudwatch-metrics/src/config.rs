@@ -45,7 +45,7 @@ impl CloudWatchMetricsConfig {
     /// Those of [`AwsBuilder::build`](tidegate_aws::AwsBuilder::build).
     pub fn builder(mut self) -> Result<CloudWatchMetricsBuilder, SettingError> {
         let connection = AwsConnection::from_config(std::mem::take(&mut self.aws))?;
-        Ok(CloudWatchMetricsBuilder { connection, config: self })
+        Ok(CloudWatchMetricsBuilder { connection, config: self, concurrency: None })
     }
 
     /// Builds the sink.

@@ -42,7 +42,8 @@
 //! # Duplicates
 //! CloudWatch does not detect duplicates. If a response is lost or reports an internal error, gauges are sent again:
 //! their minimum, maximum and average stay correct. Counters are not, and become dead letters once CloudWatch responds
-//! again; until then they fail like other samples, so that the lane reports the outage. Counters are recognised by
+//! again; until then they fail like other samples, so that the lane reports the outage. Further counters wait until a
+//! request succeeds. After CloudWatch's own `ServiceUnavailable`, all samples are sent again. Counters are recognised by
 //! their kind, else by `_total`, `_sum` or `_bucket` at the end of the name. [`OnUnconfirmed`] changes this. After a
 //! crash, all samples without a response are sent again.
 //!

@@ -77,14 +77,10 @@ impl<'a> Progress<'a> {
                 for place in request.places() {
                     self.outcomes.record(place, Outcome::Failed(error.clone()));
                 }
-                self.fail(error);
+                // Further requests would fail too.
+                self.failed = Some(error);
             }
         }
-    }
-
-    /// Ends the delivery: further requests would fail too.
-    pub(crate) fn fail(&mut self, error: SinkError) {
-        self.failed = Some(error);
     }
 
     /// Repeats a refused request once without the datum that CloudWatch named. If it named none, or refuses the rest

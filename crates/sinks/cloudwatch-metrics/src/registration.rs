@@ -1,7 +1,7 @@
 use tidegate_aws::with_aws_setup;
 use tidegate_sink::Registration;
 
-use crate::CloudWatchMetricsConfig;
+use crate::{CloudWatchMetricsBuilder, CloudWatchMetricsConfig};
 
 const KEYS: &str = r#"source = ["metrics", "issues"]
 metrics = "essential"               # each series costs about $0.30 a month; `check --probe` shows the total
@@ -11,7 +11,10 @@ namespace = "tidegate"
 
 /// Returns the registration of `sink = "cloudwatch-metrics"`.
 pub fn registration() -> Registration<CloudWatchMetricsConfig> {
-    let registration = Registration::new("cloudwatch-metrics", CloudWatchMetricsConfig::build_sink)
+    let build = |config: CloudWatchMetricsConfig, concurrency| {
+        CloudWatchMetricsBuilder { concurrency, ..config.builder()? }.build()
+    };
+    let registration = Registration::parallel("cloudwatch-metrics", build)
         .with_alias("awsCloudWatchMetrics") // the name in Kurrent Cloud
         .without_storm_limit();
     with_aws_setup(registration, KEYS)

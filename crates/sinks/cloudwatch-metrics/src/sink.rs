@@ -1,4 +1,5 @@
 use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use async_trait::async_trait;
 use aws_sdk_cloudwatch::{Client, config};
@@ -46,6 +47,8 @@ pub struct CloudWatchMetrics {
     settings: CloudWatchMetricsBuilder,
     client: OnceCell<Api>,
     unconfirmed: UnconfirmedSamples,
+    /// Whether a response was lost, and no request has succeeded since. Only repeatable samples are sent then.
+    is_in_doubt: AtomicBool,
     streak: RefusalStreak,
     closes: RecentCloses,
     concurrency: Concurrency,
@@ -62,19 +65,20 @@ struct Api {
 impl CloudWatchMetrics {
     /// Returns a builder with default settings.
     pub fn builder(connection: AwsConnection) -> CloudWatchMetricsBuilder {
-        CloudWatchMetricsBuilder { connection, config: CloudWatchMetricsConfig::default() }
+        CloudWatchMetricsBuilder { connection, config: CloudWatchMetricsConfig::default(), concurrency: None }
     }
 
     pub(crate) fn new(profile: Profile, namespace: String, settings: CloudWatchMetricsBuilder) -> Self {
         Self {
             profile,
             namespace,
+            concurrency: Concurrency::new(PARALLEL_REQUESTS).with_total(settings.concurrency),
             settings,
             client: OnceCell::new(),
             unconfirmed: UnconfirmedSamples::default(),
             streak: RefusalStreak::default(),
             closes: RecentCloses::default(),
-            concurrency: Concurrency::new(PARALLEL_REQUESTS),
+            is_in_doubt: AtomicBool::new(false),
             quota: Quota::per_second(PUT_QUOTA),
         }
     }
@@ -96,17 +100,21 @@ impl CloudWatchMetrics {
         self.client.get_or_try_init(create).await
     }
 
+    fn can_repeat(&self, delivery: &Delivery) -> bool {
+        match &*delivery.event {
+            Event::Metric(sample) => self.settings.config.on_unconfirmed.unwrap_or_default().repeats(sample),
+            _ => true,
+        }
+    }
+
     /// Sends a request, and returns its samples that must not be repeated. They stay unconfirmed until the delivery ends,
     /// as the lane may cancel it.
     async fn send(&self, client: &Api, request: &Request, batch: &[Delivery]) -> Result<Vec<DeliveryId>, AwsFailure> {
+        let _permit = self.concurrency.acquire().await;
         self.quota.wait().await;
-        let on_unconfirmed = self.settings.config.on_unconfirmed.unwrap_or_default();
         let deliveries = request.places().into_iter().filter_map(|place| batch.get(place));
-        let once = deliveries.filter(|delivery| match &*delivery.event {
-            Event::Metric(sample) => !on_unconfirmed.repeats(sample),
-            _ => false,
-        });
-        let once: Vec<DeliveryId> = once.map(|delivery| delivery.id).collect();
+        let once: Vec<DeliveryId> =
+            deliveries.filter(|delivery| !self.can_repeat(delivery)).map(|delivery| delivery.id).collect();
         self.unconfirmed.add(&once);
         let namespace = format!("{}{}", self.namespace, request.origin().suffix());
         let body = request.body(&namespace, client.compress_from);
@@ -117,8 +125,9 @@ impl CloudWatchMetrics {
         };
         let result = self.aws().write(&PUT, put).await;
         self.concurrency.record(result.is_ok());
-        if result.as_ref().is_err_and(|failure| !failure.error().kind().may_have_applied()) {
-            self.unconfirmed.remove(&once);
+        match &result {
+            Err(failure) if !may_be_stored(failure) => self.unconfirmed.remove(&once),
+            result => self.is_in_doubt.store(result.is_err(), Ordering::Relaxed),
         }
         result.map(|_| once)
     }
@@ -126,6 +135,7 @@ impl CloudWatchMetrics {
     /// Checks that the service is available and the credentials are valid, with a request without metrics, which
     /// CloudWatch refuses.
     async fn send_nothing(&self, client: &Api) -> Result<(), SinkError> {
+        let _permit = self.concurrency.acquire().await;
         let put = client.sdk.put_metric_data().namespace(&self.namespace).set_metric_data(Some(Vec::new()));
         match self.aws().call(&PUT, || put.clone().send()).await {
             Err(failure) if !failure.is_refused() => Err(failure.into()),
@@ -158,6 +168,12 @@ impl CloudWatchMetrics {
     }
 }
 
+/// Returns whether CloudWatch may have stored a failed request. A proxy's 503 has no code, and proves nothing.
+fn may_be_stored(failure: &AwsFailure) -> bool {
+    failure.error().kind().may_have_applied()
+        && !matches!(failure.code(), Some("ServiceUnavailable" | "ServiceUnavailableException"))
+}
+
 #[async_trait]
 impl Sink for CloudWatchMetrics {
     fn profile(&self) -> &Profile {
@@ -167,17 +183,19 @@ impl Sink for CloudWatchMetrics {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let client = self.client().await?;
         let deadline = self.aws().clock().steady_time() + MAX_DELIVERY;
-        let unconfirmed = |delivery: &Delivery| self.unconfirmed.contains(delivery.id);
+        let is_in_doubt = self.is_in_doubt.load(Ordering::Relaxed);
+        let is_skipped = |one: &Delivery| (is_in_doubt && !self.can_repeat(one)) || self.unconfirmed.contains(one.id);
         // Alarms only evaluate recent minutes, by the clock of AWS.
         let now = self.aws().now();
         self.closes.forget_before(minute(now));
         let (labels, refusals) = (self.settings.config.labels.as_deref(), self.streak.delivery());
-        let mut progress = Progress::new(batch, unconfirmed, &self.namespace, labels, &self.closes, now, refusals);
-        if progress.is_finished()
-            && batch.iter().any(unconfirmed)
-            && let Err(error) = self.send_nothing(client).await
-        {
-            progress.fail(error);
+        let mut progress = Progress::new(batch, is_skipped, &self.namespace, labels, &self.closes, now, refusals);
+        if progress.is_finished() && batch.iter().any(is_skipped) {
+            match self.send_nothing(client).await {
+                Ok(()) => self.is_in_doubt.store(false, Ordering::Relaxed),
+                // Without any failed sample, the lane would not notice the outage.
+                Err(error) => return Ok(vec![Outcome::Failed(error); batch.len()]),
+            }
         }
         let mut accepted = Vec::new();
         let mut running = FuturesUnordered::new();

@@ -10,6 +10,7 @@ use tidegate_base::setting::{self, PathConfig, SettingError, SettingErrorKind};
 use tidegate_base::{Secret, SystemClock};
 use tidegate_http::HttpTransport;
 use tidegate_sink::{Profile, Registration, Setup};
+use tokio::sync::Semaphore;
 
 use crate::OtlpSink;
 use crate::payload::Signal;
@@ -19,6 +20,8 @@ const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
 /// The most events of a call, and their size in memory: about three requests.
 const BATCH: usize = 6_000;
 const BATCH_BYTES: usize = 1_536 * 1024;
+/// The most parallel requests by default, as in the OpenTelemetry Collector.
+const PARALLEL_REQUESTS: u16 = 10;
 /// One call for logs and metrics, so that they stay in order, and one for issues.
 const CONCURRENCY: usize = 2;
 
@@ -54,6 +57,10 @@ impl OtlpConfig {
     /// # Errors
     /// If `endpoint` is missing, a setting is invalid, or `ca_file` cannot be read.
     pub fn build_sink(self) -> Result<OtlpSink, SettingError> {
+        self.build_limited(None)
+    }
+
+    fn build_limited(self, concurrency: Option<u16>) -> Result<OtlpSink, SettingError> {
         let Some(endpoint) = self.endpoint.clone() else {
             return Err(missing("endpoint", "set it, such as \"http://localhost:4318\""));
         };
@@ -80,6 +87,7 @@ impl OtlpConfig {
         let header = |(name, value): (String, Secret)| Ok((header_name(&name, login.is_some())?, value));
         Ok(OtlpSink {
             profile,
+            requests: Semaphore::new(concurrency.unwrap_or(PARALLEL_REQUESTS).max(1).into()),
             endpoint,
             headers: self.headers.into_iter().map(header).collect::<Result<_, SettingError>>()?,
             login,
@@ -140,5 +148,5 @@ endpoint = {destination}
 # headers = { Authorization = { file = "otlp-authorization" } }
 "#;
     let setup = Setup::new(keys).with_destination("URL of the OTLP endpoint, such as http://localhost:4318");
-    Registration::new("otlp", OtlpConfig::build_sink).without_storm_limit().with_setup(setup)
+    Registration::parallel("otlp", OtlpConfig::build_limited).without_storm_limit().with_setup(setup)
 }

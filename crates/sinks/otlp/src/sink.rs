@@ -10,12 +10,13 @@ use base64::engine::general_purpose::STANDARD;
 use chrono::{DateTime, TimeDelta, Utc};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use futures::StreamExt as _;
+use futures::future::join_all;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderName, StatusCode};
 use tidegate_base::{Clock as _, Secret, SystemClock};
 use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+use tokio::sync::Semaphore;
 
 use crate::payload::{Signal, encode};
 use crate::plan::{Request, Sequence, sequences};
@@ -24,8 +25,6 @@ use crate::response::{PROTOBUF, Reply, no_response, unsupported};
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
 /// accepted items as well.
 const CALL_TIME: TimeDelta = TimeDelta::seconds(30);
-/// The most parallel requests of a call, as in the OpenTelemetry Collector.
-const PARALLEL_REQUESTS: usize = 10;
 /// The shortest time between two warnings about partial successes.
 const WARNING_INTERVAL: TimeDelta = TimeDelta::minutes(1);
 /// The time after which a missing path is requested again.
@@ -36,6 +35,8 @@ const SHORTEST_SECRET: usize = 6;
 /// A [`Sink`] that exports to an OTLP endpoint. [`OtlpConfig::build_sink`](crate::OtlpConfig::build_sink) creates it.
 pub struct OtlpSink {
     pub(crate) profile: Profile,
+    /// Limits the requests of all calls together.
+    pub(crate) requests: Semaphore,
     pub(crate) endpoint: String,
     pub(crate) headers: Vec<(HeaderName, Secret)>,
     pub(crate) login: Option<(String, Secret)>,
@@ -128,6 +129,7 @@ impl OtlpSink {
         has_failed: &AtomicBool,
         deadline: DateTime<Utc>,
     ) -> Vec<(Vec<usize>, Outcome)> {
+        let _permit = self.requests.acquire().await;
         let mut outcomes = Vec::new();
         while let Some(Request { signal, mut items }) = requests.pop_front_if(|_| !has_failed.load(Ordering::Relaxed)) {
             let deliveries: Vec<&Delivery> = items.iter().map(|item| &batch[*item]).collect();
@@ -197,11 +199,11 @@ impl Sink for OtlpSink {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let has_failed = AtomicBool::new(false);
         let deadline = self.clock.steady_time() + CALL_TIME;
-        let sequences = futures::stream::iter(sequences(batch, &self.resource_attributes));
+        let sequences = sequences(batch, &self.resource_attributes).into_iter();
         let sent = sequences.map(|requests| self.send_sequence(batch, requests, &has_failed, deadline));
-        let results = sent.buffer_unordered(PARALLEL_REQUESTS).concat().await;
+        let results = join_all(sent).await;
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        for (items, outcome) in results {
+        for (items, outcome) in results.into_iter().flatten() {
             for item in items {
                 outcomes[item] = outcome.clone();
             }

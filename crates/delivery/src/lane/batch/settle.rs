@@ -72,7 +72,9 @@ impl BatchLane {
         if let Some(last) = last_accepted {
             self.note_accepted(last, now);
         }
-        if !outcomes.is_answered {
+        // With a strict order, only the failed streams have to wait.
+        let is_of_item = |outcome: &Outcome| matches!(outcome, Outcome::Failed(error) if error.is_of_item());
+        if !(outcomes.is_answered || (self.profile.has_strict_order() && outcomes.all.iter().any(is_of_item))) {
             self.held_until = self.held_until.max(together);
         }
         if self.profile.has_strict_order() {

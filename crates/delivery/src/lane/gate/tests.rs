@@ -169,7 +169,10 @@ fn an_answer_that_is_not_about_the_key_ends_the_pause() {
     for kind in [Throttled, Unavailable] {
         let mut gate = paused(Unauthorized);
         fail(&mut gate, &failure(kind), at(60));
-        assert!(matches!(gate.health(), Health::Failing { .. }), "{kind}");
+        match kind {
+            Throttled => assert_eq!(gate.health(), Health::Working),
+            _ => assert!(matches!(gate.health(), Health::Failing { .. })),
+        }
         assert_eq!(gate.admission(at(62)), Admission::Open, "{kind}");
     }
     let mut gate = paused(Unauthorized);
@@ -320,5 +323,17 @@ fn an_event_gets_a_quick_retry_only_early_in_an_outage_of_the_whole_service() {
     ] {
         let wait = longest_event_wait(&mut in_outage(), failures, error, now);
         assert_eq!(wait <= Duration::from_secs(1), is_quick, "{case}: {wait:?}");
+    }
+}
+
+#[test]
+fn only_lasting_throttling_is_shown_as_failing() {
+    let throttled = SinkError::new(SinkErrorKind::Throttled, "slow down");
+    for (error, seconds) in [(throttled.clone(), 6), (throttled.clone().with_retry_after(Duration::from_mins(1)), 0)] {
+        let mut gate = Gate::new(&Profile::new("logs"), &Policy::new(), Random::seeded(1));
+        gate.failed(&throttled, DateTime::UNIX_EPOCH);
+        assert_eq!(gate.health(), Health::Working);
+        gate.failed(&error, DateTime::UNIX_EPOCH + TimeDelta::seconds(seconds));
+        assert!(matches!(gate.health(), Health::Failing { .. }));
     }
 }

@@ -18,6 +18,8 @@ pub(crate) enum Purpose {
     RaiseSeverity,
     /// A member has become more severe, or a critical one has joined the group of a pager.
     RaiseMember,
+    /// A critical member has returned to the group of a pager, whose incident still lists it.
+    RepeatMember,
     AnnounceMember,
     Remind,
     Edit,
@@ -42,7 +44,7 @@ impl Purpose {
 
     pub(super) fn notice(self) -> Option<Notice> {
         match self {
-            Self::RaiseMember => Some(Notice::HigherSeverity),
+            Self::RaiseMember | Self::RepeatMember => Some(Notice::HigherSeverity),
             Self::AnnounceMember => Some(Notice::NewAlert),
             Self::Remind => Some(Notice::Reminder),
             Self::Open

@@ -131,6 +131,7 @@ impl Entry {
             | Purpose::Escalate
             | Purpose::RaiseSeverity
             | Purpose::RaiseMember
+            | Purpose::RepeatMember
             | Purpose::AnnounceMember
             | Purpose::Remind => true,
             Purpose::ShowResponse | Purpose::Move => false,

@@ -3,13 +3,14 @@
 //! The limit is in the outbox because it counts real sends.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{EpisodeId, Origin};
+use tidegate_event::{EpisodeId, IssueEvent, Origin};
 
 use super::Outbox;
 use super::entry::Entry;
-use super::queue::Turn;
+use super::queue::{Turn, rank};
 use crate::ISSUE_DIGEST;
 
 #[derive(Debug, Default)]
@@ -20,10 +21,41 @@ pub(super) struct Storm {
     pub(super) digest: BTreeSet<EpisodeId>,
 }
 
+impl Storm {
+    fn expire(&mut self, now: DateTime<Utc>) {
+        while self.sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
+    }
+
+    /// Returns the number of sent issues with at least this rank.
+    fn count(&self, least: usize) -> usize {
+        self.sent.iter().filter(|(_, rank)| *rank >= least).count()
+    }
+}
+
 impl Outbox {
     /// Returns the episodes in the digest.
     pub(crate) fn digest(&self) -> &BTreeSet<EpisodeId> {
         &self.storm.digest
+    }
+
+    /// Makes a member of the digest a new single issue, if the limit for its severity allows that. Returns whether it did.
+    ///
+    /// `was_listed`: an event of the digest has listed it.
+    pub(crate) fn leave_digest(&mut self, issue: &IssueEvent, was_listed: bool, now: DateTime<Utc>) -> bool {
+        let Some(id) = self.find(&issue.key).filter(|_| self.storm.digest.contains(&issue.episode)) else {
+            return false;
+        };
+        self.storm.expire(now);
+        let least = rank(issue.severity);
+        let waiting = self.entries.iter().filter(|(_, entry)| is_new(entry) && !entry.is_held && entry.rank() >= least);
+        if self.policy.new_issues_per_minute.is_some_and(|limit| self.storm.count(least) + waiting.count() >= limit) {
+            return false;
+        }
+        self.storm.digest.remove(&issue.episode);
+        let delivered = &mut self.entries[id].episode_or_new(issue.episode).delivered;
+        (delivered.in_digest, delivered.was_in_digest) = (false, was_listed);
+        self.put(&Arc::new(issue.clone().into()), now);
+        true
     }
 
     /// Counts a delivery if it is the first one of an issue.
@@ -36,11 +68,9 @@ impl Outbox {
     /// Moves the new issues beyond the limit into the digest. For each, only those with the same or a higher severity count.
     pub(super) fn limit_new(&mut self, now: DateTime<Utc>) {
         let Some(limit) = self.policy.new_issues_per_minute else { return };
-        while self.storm.sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
+        self.storm.expire(now);
         let new = self.queue.due(now).filter(|turn| is_new(&self.entries[turn.entry]));
-        let is_beyond = |(earlier, turn): &(usize, &Turn)| {
-            earlier + self.storm.sent.iter().filter(|(_, rank)| *rank >= turn.rank).count() >= limit
-        };
+        let is_beyond = |(earlier, turn): &(usize, &Turn)| earlier + self.storm.count(turn.rank) >= limit;
         let beyond: Vec<usize> =
             new.enumerate().skip_while(|new| !is_beyond(new)).map(|(_, turn)| turn.entry).collect();
         for id in beyond {

@@ -123,7 +123,10 @@ impl Group {
     }
 
     fn restart(&mut self, outbox: &mut Outbox, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
-        let moved = self.last.as_ref().filter(|_| self.ends.has_moved() || self.lists_open_member()).map(to_moved);
+        let mut moved = self.last.as_ref().filter(|_| self.ends.has_moved() || self.lists_open_member()).map(to_moved);
+        if let Some(digest) = moved.as_mut().filter(|_| group_text::is_digest(&self.key)) {
+            "The open issues of this digest have moved to other alerts.".clone_into(&mut digest.cause);
+        }
         let mut members = take(&mut self.members);
         members.hold_deselected();
         if let Some(closed) = self.closing(random, now, effects) {

@@ -15,8 +15,10 @@ pub(super) struct Catalog {
     /// No detector closes their issues.
     #[serde(default)]
     pub(super) raised: BTreeSet<Name>,
-    /// The hash of each detector's settings at the last start, by kind. Earlier versions did not save them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The hash of each detector's settings at the last start, by kind.
+    ///
+    /// The field `settings` of 0.1.4 included their texts, so an upgrade would look like an edit.
+    #[serde(rename = "settings_without_texts", default, skip_serializing_if = "Option::is_none")]
     pub(super) settings: Option<BTreeMap<String, u32>>,
     /// Whether the state was shared at the last start. It then has the latest position of each source.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -130,7 +130,9 @@ impl Fallback {
         if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
             for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
-                value.into_iter().for_each(|value| selection.add(name, None, value, "1"));
+                if let Some(value) = value {
+                    selection.add(name, None, value, "1");
+                }
             }
         }
         node.memory.select(&figures.memory, selection);

@@ -205,7 +205,10 @@ async fn a_fleet_takes_few_round_trips_although_some_requests_are_throttled() {
         Some(if is_throttled { LogsService::throttled(None) } else { response(200, "{}") })
     });
     let connection = connection(clock).with_http_client(client.with_delay(Duration::from_secs(1)));
-    let sink = sink_for(connection.build().expect("a connection"));
+    let sink = CloudWatchLogs::builder(connection.build().expect("a connection"), GROUP)
+        .with_streams(128)
+        .build()
+        .expect("a sink");
     for round_trips in [9, 4] {
         let start = Instant::now();
         let outcomes = sink.deliver(&fleet(clock)).await.expect("outcomes");
@@ -231,4 +234,21 @@ async fn new_streams_are_created_in_parallel_within_the_quota() {
     let times: Vec<Duration> = creations.try_iter().collect();
     assert!(times.windows(51).all(|window| window[50] >= window[0] + Duration::from_secs(1)), "{times:?}");
     assert!(times[299] < Duration::from_secs(10), "{times:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stream_that_fails_from_the_start_delays_no_other() {
+    let is_broken = |body: &[u8]| String::from_utf8_lossy(body).contains("broken");
+    let simulation =
+        start(move |_, request| if is_broken(request.body()) { Reply::Unavailable } else { Reply::Normal });
+    let accepted =
+        || simulation.calls.lock().expect("no panic").iter().filter(|call| call.reply == Reply::Normal).count();
+    for round in 0..30 {
+        let before = accepted();
+        let lines =
+            ["broken", "healthy"].map(|name| LogRecord::new(node(0).with_node(name), "line", simulation.clock.now()));
+        simulation.handle.publish(lines).await.expect("published");
+        sleep(Duration::from_secs(10)).await;
+        assert!(accepted() > before, "round {round}");
+    }
 }

@@ -180,3 +180,19 @@ async fn the_requests_of_a_batch_run_in_parallel() {
     let round_trips: Vec<usize> = calls.chunk_by(|one, next| one.at == next.at).map(<[_]>::len).collect();
     assert_eq!((round_trips, mock.series().len()), (vec![1, 2, 4], 7_000));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_outage_risks_the_counters_of_one_request_at_most() {
+    for (reply, most) in [(Reply::Unavailable, 0), (Reply::Lost, 5 * SERIES / 3)] {
+        let start_time = Instant::now();
+        let is_down = move || (100..400).contains(&start_time.elapsed().as_secs());
+        let simulation = start(move |_| if is_down() { reply } else { Reply::Normal });
+        publish(&simulation, 9_000).await;
+        let (mock, _, dead_letters) = simulation.finish().await;
+        assert!(dead_letters <= most, "{reply:?}: {dead_letters}");
+        assert_eq!(
+            stored(&mock).into_iter().filter(|(number, count)| is_counter(*number) && *count == 1).count(),
+            3_000
+        );
+    }
+}

@@ -63,3 +63,14 @@ async fn each_series_keeps_its_order_if_one_request_is_slow_or_refused() {
         assert_eq!(series, [(3_000, true); 3], "{fault:?}");
     }
 }
+
+#[tokio::test]
+async fn configured_concurrency_limits_the_requests_of_all_calls() {
+    let delay = Duration::from_millis(100);
+    let server = serve(&Collector::default()).await.with_fault(Fault::Delay(delay));
+    let config = crate::config(&server.url());
+    let sink = tidegate_sink_otlp::registration().build_limited(config, Some(1)).expect("a sink");
+    let (batch, start) = (batch(), tokio::time::Instant::now());
+    futures::future::try_join_all(batch[..5].chunks(1).map(|one| sink.deliver(one))).await.expect("outcomes");
+    assert!(start.elapsed() >= delay * 5, "{:?}", start.elapsed());
+}

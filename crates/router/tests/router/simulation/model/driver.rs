@@ -19,7 +19,7 @@ use tidegate_router::{
 use tidegate_sink::{Keeps, Profile};
 use tokio::time::sleep;
 
-use super::schedule::{self, Extra, GroupBy, Issue, Round, Schedule, Service, Step, issue};
+use super::schedule::{self, Extra, GroupBy, Issue, QuietHours, Round, Schedule, Service, Step, issue};
 use super::trace::{OpenIssue, Request, Trace};
 use super::{Action, Message};
 use crate::alerts::matchers;
@@ -98,7 +98,10 @@ impl Driver<'_> {
         if self.is_reversed {
             routes.reverse();
         }
-        let subscription = routes.into_iter().fold(issues_and_notifications(), Subscription::with_route);
+        let mut subscription = routes.into_iter().fold(issues_and_notifications(), Subscription::with_route);
+        if self.schedule.is_quiet(index, QuietHours::MinSeverity) {
+            subscription = subscription.with_min_severity(Severity::Error);
+        }
         let mut policy = Policy::new().with_backoff(ROUND / 2, ROUND / 2);
         if !self.schedule.is_default_interval {
             policy = policy.with_update_interval(ROUND * self.schedule.update_interval);
@@ -295,6 +298,15 @@ async fn drive(schedule: &Schedule) -> Trace {
         outages_until: vec![0; schedule.destinations.len()],
     };
     let mut router = driver.start().await;
+    for (index, integration) in driver.integrations().enumerate() {
+        if schedule.is_quiet(index, QuietHours::Mute) {
+            let (name, now) = (integration.name().clone(), driver.clock.now());
+            let matcher =
+                MuteMatcher::new().with_labels(Selector::new(matchers("severity=warning"))).with_own_issues(true);
+            let mute = Mute::new(name.clone(), matcher.with_integration(name), now, now + TimeDelta::days(1));
+            router.handle.mute(mute).await.expect("a valid mute");
+        }
+    }
     let mut trace = Trace::default();
     let mut ends = Vec::new();
     for (round, step) in schedule.rounds() {

@@ -9,7 +9,7 @@ use tidegate_event::Severity;
 use tidegate_harness::extent::runs_all;
 use tidegate_router::ISSUE_DIGEST;
 
-use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
+use super::schedule::{Extra, GroupBy, QuietHours, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
 use super::{Action, Message, driver, first_failing_seed, lines, minimise};
 
@@ -26,7 +26,7 @@ struct Case {
 
 type Check = fn(&Run<'_>) -> Vec<Case>;
 
-const CHECKS: [(&str, Check); 18] = [
+const CHECKS: [(&str, Check); 20] = [
     ("1: every rise rings", every_rise_rings),
     ("2: a click covers only what was shown", click_covers_what_was_shown),
     ("3: a rejected page escalates", rejected_page_escalates),
@@ -45,6 +45,8 @@ const CHECKS: [(&str, Check); 18] = [
     ("10: good news never pages", good_news_never_pages),
     ("10: a recovery keeps the acknowledgement of a pager", recovery_keeps_the_acknowledgement),
     ("12: a critical alert does not wait behind lower ones", critical_alert_does_not_wait),
+    ("12: a critical issue leaves the digest", critical_issue_leaves_the_digest),
+    ("12: a mute of warnings delays no higher severity", mute_of_warnings_delays_nothing),
 ];
 
 /// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
@@ -458,7 +460,75 @@ fn critical_alert_does_not_wait(run: &Run<'_>) -> Vec<Case> {
             cases.push(case(new_alerts().next().is_some(), at, 0, id));
         } else if run.schedule.is_default_interval {
             let rings = |request: &Request| request.rings() && request.listed.contains_key(id);
-            cases.push(case(run.accepted(0, at..=at + 1).any(rings), at, 0, id));
+            let end = at + replacement_wait(run, id, at);
+            if run.works(0, 0..=end) && run.is_steady(id, at..=end) {
+                cases.push(case(run.accepted(0, at..=end).any(rings), at, 0, id));
+            }
+        }
+    }
+    cases
+}
+
+/// Returns the longest wait of a new critical member. At a pager, that exceeds a round if the incident still lists it, or
+/// after three replacements.
+fn replacement_wait(run: &Run<'_>, id: &str, at: Moment) -> Moment {
+    let is_replacement = |request: &&Request| request.message.as_ref().is_some_and(|it| it.action == Action::NewMember);
+    let is_listed =
+        run.last_of_alert(0, id, at - 1).is_some_and(|last| last.listed.get(id) == Some(&Severity::Critical));
+    let is_slow = run.schedule.destinations[0].service == Service::Pager
+        && (is_listed || run.accepted(0, 0..=at).filter(is_replacement).count() >= 3);
+    if is_slow { moments(run.schedule.update_interval).max(1) } else { 1 }
+}
+
+/// The limit is one new issue in a round, so only another critical one can keep it in the digest.
+fn critical_issue_leaves_the_digest(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    let is_digest = |request: &Request| **request.key.kind() == *ISSUE_DIGEST;
+    for (at, id, open) in run.issues().filter(|(at, _, open)| *at > 0 && open.severity == Severity::Critical) {
+        let has_risen = run.issue(id, at - 1).is_some_and(|before| before.severity < open.severity);
+        for (destination, _) in steps(run).filter(|_| has_risen && run.is_steady(id, at..=at)) {
+            if run.showing(destination, id, at - 1).is_some_and(is_digest) && run.works(destination, 0..=at) {
+                let is_own_page = |request: &Request| {
+                    request.message.as_ref().is_some_and(|message| message.action == Action::Open)
+                        && !is_digest(request)
+                        && request.listed.values().any(|severity| *severity == Severity::Critical)
+                };
+                cases.push(case(run.accepted(destination, at - 1..=at).any(is_own_page), at, destination, id));
+            }
+        }
+    }
+    cases
+}
+
+/// Runs the schedule with a mute of warnings, and with `min_severity`. An issue that rises must arrive in the same rounds.
+fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
+    let severity = |id, at: Moment| run.issue(id, at).map(|open| open.severity);
+    // The two treat an issue differently after it has fallen or closed.
+    let falls = |at: &Moment| ["own-b", "own-c", "own-d"].iter().any(|id| severity(id, *at) < severity(id, at - 1));
+    let end = (1..run.trace.moments.len()).find(falls).unwrap_or(run.trace.moments.len());
+    let rises = run.issues().filter(|(at, id, open)| {
+        (1..end).contains(at) && severity(id, at - 1) == Some(Severity::Warning) && open.severity > Severity::Warning
+    });
+    let rises: Vec<_> = rises.collect();
+    if rises.is_empty() {
+        return Vec::new();
+    }
+    // A mute names its integration, and a failure shortens the escalation only for the issues that it selects.
+    let plain = run.schedule.steps.iter().take(end / 2).map(|step| match step {
+        Step::Rename => Step::Crash,
+        Step::Outage(..) | Step::Extra(Extra::Reject(..)) => Step::Wait,
+        step => *step,
+    });
+    let schedule = Schedule { steps: plain.collect(), ..run.schedule.clone() };
+    let traces = [QuietHours::Mute, QuietHours::MinSeverity]
+        .map(|way| driver::trace(&Schedule { quiet_hours: Some(way), ..schedule.clone() }));
+    let mut cases = Vec::new();
+    for (at, id, _) in rises {
+        for (destination, _) in steps(run) {
+            let is_page = |it: &&Request| it.destination == destination && it.listed.get(id) > Some(&Severity::Warning);
+            let [muted, filtered] =
+                traces.each_ref().map(|trace| trace.requests.iter().find(is_page).map(|it| it.moment / 2));
+            cases.push(case(muted == filtered, at, destination, id));
         }
     }
     cases

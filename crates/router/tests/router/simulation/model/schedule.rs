@@ -143,6 +143,16 @@ pub(super) struct Schedule {
     pub(super) has_digest: bool,
     /// Whether the inhibitor is the first alert in the request of [`Extra::Together`].
     pub(super) has_inhibitor_first: bool,
+    /// The destinations that [`quiet_hours`](Self::quiet_hours) apply to, a bit for each.
+    pub(super) quiet_destinations: u8,
+    pub(super) quiet_hours: Option<QuietHours>,
+}
+
+/// The ways to keep warnings from a destination.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum QuietHours {
+    Mute,
+    MinSeverity,
 }
 
 impl Schedule {
@@ -163,6 +173,8 @@ impl Schedule {
             groups_own_issues: false,
             has_digest: false,
             has_inhibitor_first: false,
+            quiet_destinations: pick(random, &[0b001, 0b010, 0b110, 0b111]),
+            quiet_hours: None,
         }
     }
 
@@ -250,6 +262,10 @@ impl Schedule {
         self
     }
 
+    pub(super) fn is_quiet(&self, destination: usize, way: QuietHours) -> bool {
+        self.quiet_hours == Some(way) && self.quiet_destinations & (1 << destination) != 0
+    }
+
     /// Returns the route of an issue.
     pub(super) fn route(&self, issue: Issue) -> Route {
         self.routes[issue.route % self.routes.len()]
@@ -330,6 +346,7 @@ impl Step {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:?} in outages, update interval {}", self.failure, self.update_interval)?;
+        writeln!(f, "quiet destinations: {:03b}", self.quiet_destinations)?;
         writeln!(f, "default interval: {}", self.is_default_interval)?;
         writeln!(f, "groups of own issues: {}, digest: {}", self.groups_own_issues, self.has_digest)?;
         self.destinations.iter().try_for_each(|destination| writeln!(f, "{destination:?}"))?;
