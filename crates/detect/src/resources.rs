@@ -244,9 +244,10 @@ impl<T: State> Resources<T> {
     pub(crate) fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         self.tracker.observe(signal, &self.kind, findings);
         if let Signal::Gap { resource, why } = signal
-            && resource.part.as_deref() == Some(METRICS_PART)
+            && let Some(part) = resource.part.as_deref()
         {
-            self.keep_unlisted(&resource.without_part(), why, findings);
+            let part = resource.part.clone().filter(|_| part != METRICS_PART);
+            self.keep_unlisted(&Resource { part, ..resource.clone() }, why, findings);
         }
     }
 

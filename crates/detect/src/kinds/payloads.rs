@@ -79,6 +79,8 @@ pub struct ServerMemory {
     pub process: Option<Usage>,
     /// Whether the values show that the server has such a limit.
     pub is_limited: bool,
+    /// Whether the limit is derived from that of the heap, because none is configured.
+    pub is_limit_assumed: bool,
 }
 
 impl ServerMemory {

@@ -43,14 +43,14 @@ impl<T: State> Resources<T> {
         }
     }
 
-    /// Restarts the wait of the unlisted subjects of a node whose metrics cannot be read.
+    /// Restarts the wait of the unlisted subjects in `scope`, whose measurements cannot be read.
     ///
     /// A host source does not list a volume that only the server measures, and the server exits when that is full.
-    pub(super) fn keep_unlisted(&mut self, node: &Resource, why: &str, findings: &mut Vec<Finding>) {
+    pub(super) fn keep_unlisted(&mut self, scope: &Resource, why: &str, findings: &mut Vec<Finding>) {
         let now = self.now();
         let is_affected =
-            |other: &Resource, tracked: &Tracked<T>| node.covers(other) && tracked.problem().unlisted.is_some();
-        for resource in self.tracker.select(node, is_affected) {
+            |other: &Resource, tracked: &Tracked<T>| scope.covers(other) && tracked.problem().unlisted.is_some();
+        for resource in self.tracker.select(scope, is_affected) {
             self.tracker.update(&resource, |tracked| {
                 tracked.received_at = now.unwrap_or(tracked.received_at);
                 findings.extend(tracked.mark_unknown(&self.kind, &resource, why, now));

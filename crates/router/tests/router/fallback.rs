@@ -31,6 +31,7 @@ fn container(used: f64, limit: f64) -> ServerMemory {
         usage,
         process: usage,
         is_limited: true,
+        is_limit_assumed: false,
         free: Some(8.0 * GIB),
         heap_limit: Some(limit * GIB * 0.75),
     }
@@ -239,4 +240,50 @@ async fn server_does_not_resolve_a_lack_of_inodes() {
     node.is_host_up = false;
     assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
     assert_eq!(node.restart().await.pass(3).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn recommended_heap_limit_is_no_container() {
+    let mut node = Node::new(10.0, &[]).await;
+    node.server().memory = ServerMemory { is_limit_assumed: true, ..container(12.4, 12.8) };
+    assert_eq!(node.pass(2).await, NONE);
+    (node.is_host_up, node.server().memory.free) = (false, Some(0.2 * GIB));
+    assert_eq!(node.pass(2).await, ["+memory-usage"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn container_issue_outlasts_a_late_host_source_and_ends_with_its_limit() {
+    let mut node = Node::new(10.0, &[]).await;
+    node.server().memory = container(3.9, 4.0);
+    for is_host_up in [false, true] {
+        node.is_host_up = is_host_up;
+        assert_eq!(node.pass(2).await, ["+memory-usage container"]);
+    }
+    node.server().memory = ServerMemory { heap_limit: Some(9.6 * GIB), ..ServerMemory::default() };
+    node.pass(1).await;
+    assert_eq!(node.router.open().await, NONE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn volume_that_grows_during_a_restart_keeps_its_issue() {
+    let mut node = Node::new(97.0, &[("/", Some(usage(2.0, 20.0)))]).await;
+    node.pass(3).await;
+    node.server().volumes[0].1 = usage(170.0, 200.0);
+    assert_eq!(node.restart().await.pass(5).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn empty_volumes_of_one_size_are_no_pair() {
+    let mut node = Node::new(6.0, &[("/index", Some(usage(0.1, 95.0)))]).await;
+    node.pass(1).await;
+    (node.is_host_up, node.server().volumes[0].1) = (false, usage(97.0, 100.0));
+    assert_eq!(node.pass(4).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unlisted_volume_stays_open_while_the_server_omits_its_disk() {
+    let mut node = Node::new(97.0, &[("/", Some(usage(2.0, 20.0)))]).await;
+    node.pass(3).await;
+    node.server().volumes.clear();
+    assert_eq!(node.pass(4).await, ["+disk-usage /data"]);
 }

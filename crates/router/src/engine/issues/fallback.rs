@@ -10,7 +10,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::{Cadence, ServerFigures, ServerMemory};
-use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Sample, Signal};
+use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource, Sample, Signal};
 
 use self::memory::Memory;
 use self::volumes::Volumes;
@@ -53,7 +53,9 @@ struct Selection<'a> {
     now: DateTime<Utc>,
     /// Whether the first sample of the host source may still come.
     is_waiting: bool,
-    samples: Vec<Sample>,
+    /// Whether it has come.
+    has_host: bool,
+    signals: Vec<Signal>,
     /// The issues that nothing will measure again, each with the cause of its close.
     ended: Vec<(IssueEvent, &'static str)>,
 }
@@ -62,13 +64,20 @@ impl Issues {
     /// Shows the detectors those figures of a server that no host source measures.
     pub(super) fn take_server_figures(&mut self, carrier: &Sample, figures: &ServerFigures, effects: &mut Effects) {
         let now = self.clock.now();
-        let mut selection =
-            Selection { carrier, ledger: &self.ledger, now, is_waiting: false, samples: Vec::new(), ended: Vec::new() };
+        let mut selection = Selection {
+            carrier,
+            ledger: &self.ledger,
+            now,
+            is_waiting: false,
+            has_host: false,
+            signals: Vec::new(),
+            ended: Vec::new(),
+        };
         let volumes = self.fallback.select(figures, &mut selection);
-        let Selection { samples, ended, .. } = selection;
+        let Selection { signals, ended, .. } = selection;
         self.readings.set_database_volumes(&carrier.resource, volumes);
-        for sample in samples {
-            self.observe(&Signal::from(sample), &mut Vec::new(), effects);
+        for signal in signals {
+            self.observe(&signal, &mut Vec::new(), effects);
         }
         for (issue, cause) in ended {
             self.forget_issues(std::slice::from_ref(&issue));
@@ -115,17 +124,18 @@ impl Fallback {
         if !figures.is_fallback {
             self.0.remove(resource);
             for part in [ServerMemory::CONTAINER, ServerMemory::MACHINE] {
-                selection.end(
-                    memory::KIND,
-                    part,
-                    "The host source was removed. High usage is now reported for the node.",
-                );
+                selection.end(part, "The host source was removed. High usage is now reported for the node.");
+            }
+            for (path, _) in &figures.volumes {
+                let cause = "The host source was removed. High usage is now reported under the path of the volume.";
+                selection.end(&volumes::with_suffix(path), cause);
             }
             return figures.volumes.iter().map(|(path, _)| path.clone()).collect();
         }
         let node =
             self.0.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
         node.figures.renew(now);
+        selection.has_host = node.waiting_since.is_none();
         selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < CURRENT);
         if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
@@ -159,7 +169,7 @@ impl<'a> Selection<'a> {
     }
 
     fn add(&mut self, name: &str, part: Option<&str>, value: f64, unit: &str) {
-        self.samples.extend(Sample::new(name, self.resource(part), value, unit, self.carrier.at));
+        self.signals.extend(Sample::new(name, self.resource(part), value, unit, self.carrier.at).map(Signal::from));
     }
 
     /// Returns an open issue of the node.
@@ -167,8 +177,12 @@ impl<'a> Selection<'a> {
         self.ledger.find(&IssueKey::new(kind, self.resource(part)))
     }
 
-    fn end(&mut self, kind: &str, part: &str, cause: &'static str) {
-        self.ended.extend(self.issue(kind, Some(part)).map(|issue| (issue.clone(), cause)));
+    /// Closes the issues of a part, including those of custom rules.
+    fn end(&mut self, part: &str, cause: &'static str) {
+        let resource = self.resource(Some(part));
+        let issues =
+            self.ledger.open().filter(|issue| issue.key.origin() == Origin::Own && *issue.key.resource() == resource);
+        self.ended.extend(issues.map(|issue| (issue.clone(), cause)));
     }
 }
 

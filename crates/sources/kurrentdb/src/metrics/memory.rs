@@ -45,7 +45,14 @@ impl MemoryValues {
             .map(|(total, used)| Usage { used, size: configured.unwrap_or(total / REPORTED_SHARE) });
         let is_limited = total.is_some_and(|total| container.detect(self, total, configured.is_some()));
         let free = self.free.filter(|_| !version.is_some_and(Version::reports_unused_memory));
-        output.figures.memory = ServerMemory { usage: None, free, heap_limit: self.total, process, is_limited };
+        output.figures.memory = ServerMemory {
+            usage: None,
+            free,
+            heap_limit: self.total,
+            process,
+            is_limited,
+            is_limit_assumed: configured.is_none(),
+        };
         if let Some(mut usage) = process.filter(|_| is_limited) {
             // A heap limit looks like that of a container, so the machine may run out of memory first.
             if let Some(free) = free.filter(|_| configured.is_none()) {

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::DiskFullSoon;
 use tidegate_detect::internal::{INODE_USAGE, Usage};
 use tidegate_event::internal::Part;
-use tidegate_event::{IssueEvent, Name, Sample};
+use tidegate_event::{IssueEvent, Name, Sample, Signal};
 
 use super::{FORGET_AFTER, Freshness, Selection, evidence};
 
@@ -65,9 +65,14 @@ impl Volumes {
     pub(super) fn select(&mut self, reported: &[(Name, Usage)], selection: &mut Selection<'_>) -> Vec<Name> {
         let is_replaced = |path: &Name| !reported.is_empty() && reported.iter().all(|(other, _)| other != path);
         for (_, former) in self.server.extract_if(.., |path, _| is_replaced(path)) {
-            for kind in KINDS.into_iter().filter(|_| former.twin.as_ref() != Some(&former.name)) {
-                selection.end(kind, &former.name, "The server now reports another volume.");
+            if former.twin.as_ref() != Some(&former.name) {
+                selection.end(&former.name, "The server now reports another volume.");
             }
+        }
+        for volume in self.server.values().filter(|volume| reported.is_empty() && !self.host.contains_key(&volume.name))
+        {
+            let why = "the server no longer reports its disk".to_owned();
+            selection.signals.push(Signal::Gap { resource: selection.resource(Some(&volume.name)), why });
         }
         for (path, usage) in reported {
             let volume = self.server.entry(path.clone()).or_insert_with(|| ServerVolume::new(path, *usage, selection));
@@ -124,7 +129,8 @@ impl ServerVolume {
         }
         self.name = match &self.twin {
             Some(twin) => twin.clone(),
-            None if host.contains_key(path) || has_issue(path) => with_suffix(path),
+            // While the host source is down, an issue at that path may be about one of its volumes.
+            None if host.contains_key(path) || (!selection.has_host && has_issue(path)) => with_suffix(path),
             None => path.clone(),
         };
     }
@@ -152,8 +158,9 @@ fn find_twin<'a>(
 ) -> Option<(&'a Name, Usage)> {
     let distance = |other: &Usage| (other.free() - own.free()).abs();
     let is_twin = |(name, other): &(&Name, Usage)| {
-        let agreements =
-            [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= own.size * 0.02];
+        // Two volumes of one size have almost the same free space while they are almost empty.
+        let tolerance = (own.size * 0.02).min(other.used * 0.1);
+        let agreements = [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
         agreements.into_iter().filter(|agrees| *agrees).count() >= 2
     };
     others
@@ -165,6 +172,6 @@ fn issues<'a>(name: &str, selection: &Selection<'a>) -> impl Iterator<Item = &'a
     KINDS.into_iter().filter_map(move |kind| selection.issue(kind, Some(name)))
 }
 
-fn with_suffix(path: &str) -> Name {
+pub(super) fn with_suffix(path: &str) -> Name {
     format!("{path}{}", Part::DATABASE_SUFFIX).into()
 }
