@@ -74,9 +74,10 @@ impl Composer {
             // A restored issue of a whole cluster has no nodes until its next finding.
             (state, Some(sent)) if state.is_none() || node_names(key).next().is_none() => sent.clone(),
             (state, _) => {
-                let of_safeguard = state.map(|state| safeguard::circumstances(state, key)).unwrap_or_default();
+                let remedy = self.remedy(key, &report.details.remedy);
+                let of_safeguard = state.map(|state| safeguard::circumstances(state, key, &remedy)).unwrap_or_default();
                 saved.circumstances = Circumstances { is_outage: saved.circumstances.is_outage, ..of_safeguard };
-                self.remedy(key, &report.details.remedy)
+                remedy
             }
         };
         let with_episode = |start| format!("{start}`tidegate close {episode}`").into();

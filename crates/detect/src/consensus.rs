@@ -116,6 +116,8 @@ struct Opening {
     is_allowed: bool,
     /// Whether the fault can be a disagreement of running nodes that ends within seconds.
     may_converge: bool,
+    /// Whether the source has already seen the fault last.
+    is_proven: bool,
 }
 
 /// The result of a round for a node or a cluster.
@@ -215,7 +217,7 @@ impl ClusterConsensus {
 
     fn opening(&self, subject: &Resource, assessed: &Assessment, state: &ClusterState) -> Opening {
         let span = assessed.timing.to_open(self.settings.open_rounds);
-        let opening = Opening { span, is_allowed: true, may_converge: false };
+        let opening = Opening { span, is_allowed: true, may_converge: false, is_proven: false };
         match self.settings.focus {
             // The source has already waited for a commit.
             Focus::Availability if assessed.check.commits.stop().is_some() => {
@@ -232,7 +234,8 @@ impl ClusterConsensus {
                     }),
                     None => !matches!(assessed.check.cluster_fault, Some(ClusterFault::Voters { .. })),
                 };
-                Opening { span, is_allowed: !assessed.is_new_outage, may_converge }
+                let is_proven = subject.node.is_some() && subject.node == state.lone_leader;
+                Opening { span, is_allowed: !assessed.is_new_outage, may_converge, is_proven }
             }
         }
     }
@@ -352,7 +355,8 @@ impl ClusterConsensus {
             tracked.cadence = cadence;
             tracked.clear_unknown();
             tracked.state.details = Some(Box::new(details.clone()));
-            tracked.state.is_brief = opening.may_converge && tracked.state.lasted(times.at) < BRIEF;
+            tracked.state.is_brief =
+                opening.may_converge && !opening.is_proven && tracked.state.lasted(times.at) < BRIEF;
             if tracked.state.add_bad(times.at, opening.span) && opening.is_allowed && !tracked.is_open() {
                 tracked.open(times.at - tracked.state.lasted(times.at).max(alert::waited(details)));
             }

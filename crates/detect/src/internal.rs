@@ -35,7 +35,7 @@ use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 
 /// The advice for clusters in which the start of a node can erase events or end the writes.
 pub mod safeguard {
-    pub use crate::safeguard::{for_copies, for_members, has_changed};
+    pub use crate::safeguard::{for_copies, for_members, has_changed, leader_without_follower};
 }
 
 /// The cause with which the issues of a cluster close when the source follows another one.

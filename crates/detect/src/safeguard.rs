@@ -10,14 +10,20 @@ use crate::{ClusterConsensus, EventsLost, NodeFatal};
 
 const START_NO_NODE: &str = "Start or restart no node yet.";
 /// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
-pub(crate) const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
+const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
 
 /// Returns whether the advice differs between two states.
 pub fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
     before.lone_leader != after.lone_leader
+        || leader_without_follower(before) != leader_without_follower(after)
         || before.former_lone_leader != after.former_lone_leader
         || before.last_copies() != after.last_copies()
         || has_running_copy(before) != has_running_copy(after)
+}
+
+/// Returns the lone leader if it may run with `ClusterSize=1`.
+pub fn leader_without_follower(state: &ClusterState) -> Option<&Name> {
+    state.lone_leader.as_ref().filter(|leader| !state.has_follower(leader))
 }
 
 /// Returns the advice about the members, the dead seeds and the outdated addresses; `None` if all may start.
@@ -49,14 +55,16 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Op
 }
 
 /// Returns the facts on which the advice of an issue depends. The detector of a loss of events writes that advice itself.
-pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey) -> Circumstances {
+pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey, remedy: &str) -> Circumstances {
+    let forbids_start = remedy.starts_with(START_NO_NODE);
     let is_about_loss = Kind::of(issue).is_some_and(|kind| kind.name == EventsLost::KIND);
     if !is_about_loss && for_issue(state, issue, "").is_none() {
-        return Circumstances::default();
+        return Circumstances { forbids_start, ..Circumstances::default() };
     }
     Circumstances {
         is_outage: false,
-        has_lone_leader: state.lone_leader.is_some(),
+        forbids_start,
+        has_lone_leader: leader_without_follower(state).is_some(),
         had_lone_leader: state.former_lone_leader.is_some(),
         last_copies: u8::try_from(state.last_copies().len()).unwrap_or(u8::MAX),
     }
@@ -95,11 +103,19 @@ fn has_running_copy(state: &ClusterState) -> bool {
 }
 
 pub(crate) fn for_lone_leader(state: &ClusterState) -> Option<String> {
-    state.lone_leader.as_ref().map(|_| check_size(&state.leaders) + if state.size.is_assumed() { SET_SIZE } else { "" })
+    leader_without_follower(state).map(|_| check_majority(state, &state.leaders))
+}
+
+/// Returns the advice for nodes that stay the leader without a visible majority.
+pub(crate) fn check_majority(state: &ClusterState, leaders: &[Name]) -> String {
+    check_leaders(state, leaders) + if state.size.is_assumed() { SET_SIZE } else { "" }
 }
 
 /// Returns the advice for leaders without a visible majority. The gossip does not show which of the two causes applies.
-pub(crate) fn check_size(leaders: &[Name]) -> String {
+pub(crate) fn check_leaders(state: &ClusterState, leaders: &[Name]) -> String {
+    if matches!(leaders, [leader] if state.has_follower(leader)) {
+        return format!("Keep {} and its followers running, and check port 2113 between the nodes.", list(leaders));
+    }
     let one_of = if leaders.len() > 1 { "one of " } else { "" };
     format!(
         "{START_NO_NODE} If {one_of}{} runs with `ClusterSize=1`, follow {RECOVERY}. Otherwise check port 2113 \

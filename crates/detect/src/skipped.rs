@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
 
-use self::alert::Skip;
+use self::alert::{Sign, Skip};
 use crate::consumer_reading::{Details, Exposure, GroupDetails, LogPosition};
 use crate::internal::replaced;
 use crate::resources::{Resources, State};
@@ -21,11 +21,14 @@ mod tests;
 const MAX_GROUPS: usize = 100_000;
 /// The longest time without details across a reload. The restart of a single node can take minutes.
 const STALE_AFTER: Duration = Duration::from_mins(30);
+/// The details in a row that must show a full buffer before its checkpoint counts as a sign.
+const MIN_BEHIND: u32 = 4;
 
 /// The `subscription-skipped` detector: finds persistent subscriptions whose waiting messages have vanished at a reload, such as a
 /// change of the leader. The server neither logs nor counts them.
 ///
-/// - **Opens** if a group could lose its waiting messages before the reload, and has had fewer messages since.
+/// - **Opens** if a group could lose its waiting messages before the reload, and has had fewer messages since. A busy group
+///   on `$all` refills its buffer, so it opens if its checkpoint had passed a full buffer.
 /// - **Closes** when a person closes it. A further skip of the group replaces the issue with a new one.
 /// - **Missing data**: if the source has missed details before the reload, nothing opens.
 #[derive(Debug)]
@@ -43,12 +46,12 @@ pub struct SubscriptionSkipped {
 struct Group {
     /// The last checkpoint in `$all` at which it was not exposed.
     safe: Option<LogPosition>,
-    /// The last details, if it was exposed or a reload awaits its second details. A restart of the agent leaves a gap.
+    /// Its state if it was exposed or a reload awaits its second details. A restart of the agent leaves a gap.
     #[serde(skip)]
     history: Option<Box<History>>,
-    /// The unfinished messages in the last details, unless a request was missed since.
+    /// The last details, unless a request was missed since.
     #[serde(skip)]
-    unfinished: Option<u64>,
+    last: Option<Box<GroupDetails>>,
 }
 
 #[derive(Debug)]
@@ -64,16 +67,18 @@ struct Before {
     details: GroupDetails,
     at: i64,
     exposure: Exposure,
-    /// The unfinished messages in the details before these.
-    earlier: u64,
+    /// The details before these.
+    earlier: GroupDetails,
+    /// The details in a row in which it was exposed and had not read up to the end.
+    behind_for: u32,
     safe: Option<LogPosition>,
 }
 
 impl Group {
     /// Adds details. Returns the skip that they show.
     fn add(&mut self, details: &GroupDetails, at: i64) -> Option<Skip> {
-        let mut earlier = self.unfinished.replace(details.unfinished());
-        let mut skip = None;
+        let earlier = self.last.replace(Box::new(*details)).filter(|earlier| !details.is_reloaded_since(earlier));
+        let (mut skip, mut behind_for) = (None, 0);
         match self.history.take().map(|history| *history) {
             Some(History::Exposed(before)) if before.is_reloaded_in(details) => {
                 self.history = Some(Box::new(History::Reloaded(before, *details, at)));
@@ -83,14 +88,15 @@ impl Group {
                 let is_reloaded_again = details.is_reloaded_since(&first);
                 let delivered = details.delivered.saturating_add(if is_reloaded_again { first.delivered } else { 0 });
                 skip = before.skip(details, delivered, reloaded_at);
-                earlier = earlier.filter(|_| !is_reloaded_again);
             }
-            Some(History::Exposed(_)) | None => {}
+            Some(History::Exposed(before)) => behind_for = before.behind_for,
+            None => {}
         }
         match (details.exposure(), earlier) {
             (None, _) => self.safe = details.checkpoint_in_all().or(self.safe),
             (Some(exposure), Some(earlier)) => {
-                let before = Before { details: *details, at, exposure, earlier, safe: self.safe };
+                let behind_for = if details.is_live { 0 } else { behind_for.saturating_add(1) };
+                let before = Before { details: *details, at, exposure, earlier: *earlier, behind_for, safe: self.safe };
                 self.history = Some(Box::new(History::Exposed(before)));
             }
             (Some(_), None) => {}
@@ -105,24 +111,32 @@ impl Before {
         later.is_reloaded_since(&self.details) || (self.details.last_event.is_some() && later.last_event.is_none())
     }
 
+    /// Returns whether the checkpoint has followed the end of the log, although the consumers could not.
+    fn has_passed_buffer(&self) -> bool {
+        let Self { details, earlier, .. } = self;
+        details.is_of_all
+            && self.behind_for >= MIN_BEHIND
+            && earlier.log_end.is_some_and(|end| details.checkpoint >= Some(end))
+            && details.delivered.saturating_sub(earlier.delivered) < earlier.waiting()
+    }
+
     fn skip(self, after: &GroupDetails, delivered: u64, reloaded_at: i64) -> Option<Skip> {
         // A shrinking backlog has gone on shrinking until the reload.
-        let last = self.details.unfinished();
-        let expected = last.min(self.earlier).min(last.saturating_mul(2).saturating_sub(self.earlier));
-        let missing = expected.saturating_sub(delivered).saturating_sub(after.unfinished());
-        (after.is_live && missing > 0).then_some(Skip {
-            before: self,
-            reloaded_at,
-            delivered,
-            unfinished: after.unfinished(),
-            missing,
-        })
+        let [earlier, last, unfinished] = [&self.earlier, &self.details, after].map(GroupDetails::unfinished);
+        let expected = last.min(earlier).min(last.saturating_mul(2).saturating_sub(earlier));
+        let missing = expected.saturating_sub(delivered).saturating_sub(unfinished);
+        let sign = if after.is_live && missing > 0 {
+            Sign::Fewer { delivered, unfinished, missing }
+        } else {
+            self.has_passed_buffer().then_some(Sign::PassedBuffer)?
+        };
+        Some(Skip { before: self, reloaded_at, sign })
     }
 }
 
 impl State for Group {
     fn reset(&mut self) {
-        (self.history, self.unfinished) = (None, None);
+        (self.history, self.last) = (None, None);
     }
 
     fn has_progress(&self) -> bool {
@@ -171,7 +185,7 @@ impl SubscriptionSkipped {
             Details::Read(details) => group.advance(times).then(|| group.state.add(details, times.at))?,
             Details::Missed => {
                 group.state.history.take_if(|history| matches!(**history, History::Exposed(_)));
-                group.state.unfinished = None;
+                group.state.last = None;
                 None
             }
             Details::Unread | Details::Failed => None,

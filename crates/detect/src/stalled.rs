@@ -25,6 +25,7 @@ pub use subsystem::PART as SUBSYSTEM_PART;
 
 mod backlog;
 mod consumer;
+mod counts;
 mod problem;
 mod progress;
 mod projection;
@@ -48,9 +49,9 @@ const MAX_CONSUMERS: usize = 100_000;
 ///   clients, or is starting or stopping. If the leader runs no projections at
 ///   all, one issue opens after 3 minutes.
 /// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which messages are unfinished and none
-///   finishes, in which the low points of its backlog rise, or in which the system projection of its stream misses writes.
-///   It opens at once if the leader logs a fault. Subscriptions with the same group name that stop together list each other,
-///   and the router sends one alert for them.
+///   finishes, in which it parks each message, in which the low points of its backlog rise, or in which the system projection of
+///   its stream misses writes. It opens at once if the leader logs a fault. Subscriptions with the same group name that stop
+///   together list each other, and the router sends one alert for them.
 /// - **Closes** with progress, when a projection has no more work or is stopped, or when the consumer is deleted. After a
 ///   restart of a projection, that must last for a minute.
 /// - **Missing data**: after a minute without measurements, the state is unknown, and the 10 minutes begin again.
@@ -330,7 +331,7 @@ impl Detector for Stalled {
         // Otherwise the first stream of a stopped service would open its issue alone.
         for (resource, consumer) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
             // The restored times leave out the pause.
-            let since = consumer.subscription.progress.waiting_since;
+            let since = consumer.subscription.progress.busy_since();
             self.services.restore(resource, since.map(|since| since - to_ms(pause)));
         }
         if let Some(subsystem) = &mut self.subsystem {

@@ -76,10 +76,13 @@ pub struct Saved {
 /// The facts about a cluster whose change makes an open message false. Such a message is edited at once, without a notification.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Circumstances {
     /// Whether the cluster accepts no writes.
     pub is_outage: bool,
-    /// Whether a node stays the leader without showing a majority.
+    /// Whether the remedy says to start no node.
+    pub forbids_start: bool,
+    /// Whether a node stays the leader without any follower.
     pub has_lone_leader: bool,
     /// Whether such a node has stopped since.
     pub had_lone_leader: bool,
@@ -97,6 +100,7 @@ impl Circumstances {
     pub fn or(self, other: Self) -> Self {
         Self {
             is_outage: self.is_outage || other.is_outage,
+            forbids_start: self.forbids_start || other.forbids_start,
             has_lone_leader: self.has_lone_leader || other.has_lone_leader,
             had_lone_leader: self.had_lone_leader || other.had_lone_leader,
             last_copies: self.last_copies.max(other.last_copies),

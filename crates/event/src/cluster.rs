@@ -44,7 +44,7 @@ pub struct ClusterState {
     /// The node that stays the leader, although it lists no majority as its followers. It may run with `ClusterSize=1`, or a
     /// firewall may block the gossip.
     pub lone_leader: Option<Name>,
-    /// The last [`lone_leader`](Self::lone_leader), after it has stopped leading, until a leader shows a majority.
+    /// The last [`lone_leader`](Self::lone_leader) without a follower, after it has stopped leading, until a leader shows a majority.
     pub former_lone_leader: Option<Name>,
     /// The latest losses of committed events, oldest first. The last one may still await its [confirmation](ClusterChange::EventsLost).
     pub losses: Vec<EventLoss>,
@@ -157,6 +157,15 @@ impl ClusterState {
             voters => voters,
         };
         node.followers.is_some_and(|followers| followers < voters / 2)
+    }
+
+    /// Returns whether a node is the only one that leads, and has a follower. With `ClusterSize=1`, it would accept none.
+    #[doc(hidden)]
+    pub fn has_follower(&self, leader: &str) -> bool {
+        // The gossip does not show whom a follower follows.
+        let is_only = !self.is_leader_disputed && self.leaders.len() < 2;
+        let is_followed = |node: &NodeState| node.followers > Some(0) || node.had_follower;
+        is_only && self.size.of_leader != Some(1) && self.node(leader).is_some_and(is_followed)
     }
 
     /// Returns the nodes that may have the last copy of lost events, including those that are no longer members.

@@ -259,3 +259,23 @@ async fn init_writes_the_size_if_it_is_readable_or_given() {
     assert_eq!(size_line(&[]), None);
     assert_eq!(size_line(&["--expected-nodes", "5"]).as_deref(), Some("expected_nodes = 5"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_lone_leader_is_a_problem() {
+    let peers: [fn(&Cluster, usize); 3] = [Cluster::kill, Cluster::hang, |_, _| ()];
+    let mut runs = Vec::new();
+    for change in peers {
+        let (cluster, nodes) = serve(|_| ()).await;
+        cluster.forbid("/info/options");
+        cluster.set_cluster_size(3, 1);
+        cluster.restart(3);
+        (1..=2).for_each(|node| change(&cluster, node));
+        cluster.advance(Duration::from_secs(30));
+        let urls = nodes.urls();
+        runs.push((start(&mut health(&urls[2], &[&urls[0], &urls[1], "--json"])), nodes));
+    }
+    for (process, _nodes) in runs {
+        let report: Value = serde_json::from_str(&output(process, 1, "{")).expect("JSON");
+        assert_contains(&report["problems"].to_string(), &["leads without showing a majority", "ClusterSize=1"]);
+    }
+}

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tidegate::config::{Config, Plan, Registry};
+use tidegate::event::ClusterState;
 use tidegate::health::HealthReport;
 use tidegate::router::Leftover;
 use tidegate::router::{Handle, Router};
@@ -24,8 +25,10 @@ use crate::run::requests::clusters::{self, Report};
 
 /// Enough for two rounds of gossip, even if a node does not respond.
 const DURATION: Duration = Duration::from_secs(11);
-/// The further time for a leader that shows no majority. It needs 15 s to prove that it stays the leader.
-const PROOF_TIME: Duration = Duration::from_secs(9);
+/// The longest further time for a leader that shows no majority. It needs 15 s to prove that it stays the leader, and nodes
+/// that do not respond delay each round.
+const PROOF_TIME: Duration = Duration::from_secs(25);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const UNKNOWN_HISTORY: &str = "Only a running agent can detect lost events. If the running nodes were restored or have lost their \
                                data, copy the data and index directories of a stopped node before it starts.";
 
@@ -132,14 +135,25 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     .await;
     let (inspection, state) = inspection.unwrap_or_default();
     let lacks_majority = state.nodes.iter().any(|node| state.lacks_majority(node));
-    if lacks_majority {
-        sleep(PROOF_TIME).await;
-    }
+    // After the timeout, the report says that the leader shows no majority.
+    let _ = timeout(PROOF_TIME, wait_for_proof(name(cluster), handle)).await;
     let mut advice = inspection.advice;
     if (state.leader().is_some() || lacks_majority) && state.voters().any(|node| !node.is_alive()) {
         advice.push(UNKNOWN_HISTORY.to_owned());
     }
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
+}
+
+/// Waits until a leader without a majority has gained one, has stepped down, or has proved that it stays the leader.
+async fn wait_for_proof(cluster: &str, handle: &Handle) {
+    let is_unproven =
+        |state: &ClusterState| state.lone_leader.is_none() && state.nodes.iter().any(|node| state.lacks_majority(node));
+    while HealthReport::of_cluster(handle, cluster)
+        .await
+        .is_ok_and(|report| report.cluster_state().is_some_and(is_unproven))
+    {
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 /// Names flags instead of keys, if there is no file.

@@ -37,7 +37,7 @@ impl Alerts<'_> {
             return self.details(
                 &self.headline(),
                 availability.cause(),
-                &availability.remedy(self.check.is_single_node()),
+                &availability.remedy(self.state, self.check.is_single_node()),
             );
         };
         let summary = format!("{}; {}", self.headline(), rebuild.headline(first));
@@ -47,7 +47,7 @@ impl Alerts<'_> {
         self.details(
             &summary,
             cause.join(" "),
-            &format!("{remedy} {}", availability.remedy(self.check.is_single_node())),
+            &format!("{remedy} {}", availability.remedy(self.state, self.check.is_single_node())),
         )
     }
 

@@ -8,7 +8,7 @@ use super::fault::{STARTING, failure, failure_remedy, is_silent};
 use super::words::{list, with_verb};
 use crate::cluster::responses::{Response, Responses};
 use crate::figure::capitalized;
-use crate::safeguard::check_size;
+use crate::safeguard::check_leaders;
 
 /// The most different errors in a cause.
 const MAX_ERRORS: usize = 3;
@@ -138,9 +138,9 @@ impl Availability {
     }
 
     /// Returns the next step if the cluster is unavailable.
-    pub(super) fn remedy(&self, is_single_node: bool) -> String {
+    pub(super) fn remedy(&self, state: &ClusterState, is_single_node: bool) -> String {
         let failed = match self {
-            Self::Unproven(leaders) | Self::Leaders(leaders) => return check_size(leaders),
+            Self::Unproven(leaders) | Self::Leaders(leaders) => return check_leaders(state, leaders),
             Self::NoLeader(NoLeader { alive, needed, apart, .. }) if alive >= needed && !apart.is_empty() => {
                 let nodes = list(apart);
                 return format!("Check the network between {nodes} (ports 2113 and 1112), and their certificates.");

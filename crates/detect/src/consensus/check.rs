@@ -167,7 +167,8 @@ fn lone_leader_fault(state: &ClusterState) -> Option<(Name, NodeFault)> {
     let leader = state.leader().filter(|_| state.lone_leader.is_some())?;
     let responds = |name: &&Name| state.node(name).is_some_and(|node| node.presence == Presence::Up);
     let unreached = leader.unreached_peers.iter().filter(responds).cloned().collect();
-    Some((leader.name.clone(), NodeFault::NoMajority { is_size_assumed: state.size.is_assumed(), unreached }))
+    let remedy = crate::safeguard::check_majority(state, std::slice::from_ref(&leader.name));
+    Some((leader.name.clone(), NodeFault::NoMajority { remedy, unreached }))
 }
 
 fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>, state: &ClusterState) -> Option<ClusterFault> {

@@ -8,7 +8,6 @@ use super::words::{list, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
 use crate::remedy::plain_name;
-use crate::safeguard::{SET_SIZE, check_size};
 
 /// The first state of a node. It lasts for minutes with a large database.
 pub(super) const STARTING: &str = "Initializing";
@@ -58,7 +57,7 @@ pub(super) enum NodeFault {
     FalseLeader,
     /// It stays the leader, but lists no majority as its followers.
     NoMajority {
-        is_size_assumed: bool,
+        remedy: String,
         /// The nodes that respond, although it does not list them as alive.
         unreached: Vec<Name>,
     },
@@ -196,9 +195,7 @@ impl NodeFault {
                 "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \
                  nodes."
             ),
-            Self::NoMajority { is_size_assumed, .. } => {
-                check_size(std::slice::from_ref(node)) + if *is_size_assumed { SET_SIZE } else { "" }
-            }
+            Self::NoMajority { remedy, .. } => remedy.clone(),
             Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
                 "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
             ),

@@ -25,6 +25,11 @@ impl Checkpoints {
         self.max_retries = Some(details.max_retries);
     }
 
+    /// Returns the deliveries after which the server parks a message.
+    pub(crate) fn attempts(&self) -> f64 {
+        self.max_retries.unwrap_or(DEFAULT_RETRIES.into()) as f64 + 1.0
+    }
+
     /// Adds a scrape. Returns whether it has a new checkpoint after acknowledged messages.
     pub fn add(&mut self, now: &SubscriptionReading, before: &SubscriptionReading) -> bool {
         self.deliveries =
@@ -36,8 +41,8 @@ impl Checkpoints {
             return false;
         }
         let (deliveries, parked) = (std::mem::take(&mut self.deliveries), std::mem::take(&mut self.parked));
-        let attempts = self.max_retries.unwrap_or(DEFAULT_RETRIES.into()) as f64 + 1.0;
-        let unacknowledged = if parked > 0.0 { attempts * (parked + now.in_flight.unwrap_or_default()) } else { 0.0 };
+        let unacknowledged =
+            if parked > 0.0 { self.attempts() * (parked + now.in_flight.unwrap_or_default()) } else { 0.0 };
         deliveries > unacknowledged || now.delivered.is_none()
     }
 }

@@ -48,6 +48,9 @@ pub struct GroupDetails {
     pub checkpoint_prepare: Option<u64>,
     /// The last event that it has read: its number or its commit position.
     pub last_event: Option<u64>,
+    /// The commit position of the last event in the leader's log, at the time of the request.
+    #[serde(skip)]
+    pub log_end: Option<u64>,
     /// The milliseconds after which a message is repeated; 0 for never.
     pub timeout: i64,
     /// How often a message is repeated before it is parked.
@@ -64,8 +67,8 @@ pub enum Exposure {
     Filter,
     /// The group starts at the end, and has no checkpoint yet.
     NoCheckpoint,
-    /// More messages are unfinished than follow the checkpoint, so some are replayed.
-    Replay,
+    /// More messages are unfinished than follow the checkpoint: after a replay, or in a pinned group of some server versions.
+    BeforeCheckpoint,
 }
 
 /// A position in `$all`. `Display` writes the server's notation.
@@ -98,7 +101,7 @@ impl Exposure {
             Self::NoCheckpoint => {
                 "A new leader skips waiting messages while a group that starts at the end has no checkpoint."
             }
-            Self::Replay => "A new leader skips replayed parked messages that are not finished.",
+            Self::BeforeCheckpoint => "A new leader skips unfinished messages that the checkpoint has already passed.",
         }
     }
 }
@@ -117,7 +120,12 @@ impl Unlinked {
 impl GroupDetails {
     /// Returns the messages that are neither acknowledged nor parked. The server reads only some hundred ahead.
     pub fn unfinished(&self) -> u64 {
-        self.buffered.saturating_add(self.retries).saturating_add(self.in_flight)
+        self.waiting().saturating_add(self.in_flight)
+    }
+
+    /// Returns the unfinished messages that are not in flight.
+    pub(crate) fn waiting(&self) -> u64 {
+        self.buffered.saturating_add(self.retries)
     }
 
     /// Returns whether the group has finished all events of its stream.
@@ -135,24 +143,28 @@ impl GroupDetails {
         let count = |position: Option<u64>| position.map_or(0, |position| position.saturating_add(1));
         if self.unfinished() == 0 {
             None
-        } else if self.is_of_all {
-            (self.unfinished() > self.in_flight).then_some(Exposure::Filter)
         } else if self.lacks_start() {
             Some(Exposure::NoCheckpoint)
+        } else if self.is_of_all {
+            (self.waiting() > 0).then_some(Exposure::Filter)
         } else {
             let after_checkpoint = count(self.last_event).saturating_sub(count(self.checkpoint));
-            (self.unfinished() > after_checkpoint).then_some(Exposure::Replay)
+            (self.unfinished() > after_checkpoint).then_some(Exposure::BeforeCheckpoint)
         }
     }
 
-    /// Returns whether some of the messages may be replayed ones, although the exposure has another reason.
-    pub(crate) fn may_also_replay(&self) -> bool {
-        self.retries > 0 && self.exposure() != Some(Exposure::Replay)
+    /// Returns whether some of the messages may be replayed ones. The details do not mark those.
+    pub(crate) fn may_replay(&self) -> bool {
+        self.retries > 0 || self.exposure() == Some(Exposure::BeforeCheckpoint)
     }
 
     /// Returns the sentences that explain the risk; `None` if it is not exposed.
     pub fn explain_exposure(&self) -> Option<String> {
-        let replay = if self.may_also_replay() { " It also skips replayed parked messages, in any group." } else { "" };
+        let replay = if self.retries > 0 {
+            " If someone has replayed parked messages, it skips those in any group."
+        } else {
+            ""
+        };
         Some(format!("{}{replay}", self.exposure()?.explanation()))
     }
 

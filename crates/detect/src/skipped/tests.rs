@@ -148,3 +148,43 @@ fn reload_on_the_same_leader_is_found_without_any_delivery() {
     let after = on_leader(1, waiting(0, 900));
     assert_eq!(play(&mut SubscriptionSkipped::new(), 0, [before, before, after, after]).len(), 1);
 }
+
+#[test]
+fn busy_group_has_skipped_if_its_checkpoint_had_passed_a_full_buffer() {
+    // The number of details, the distance of the checkpoint from the end of the log, and the deliveries in each scrape.
+    for (count, distance, speed, opens) in
+        [(5, 0, 10, true), (4, 0, 10, false), (5, 1_001, 10, false), (5, 0, 500, false)]
+    {
+        let full = |scrape: u64| {
+            let end = 9_000 + scrape * 1_000;
+            GroupDetails {
+                is_live: false,
+                log_end: Some(end),
+                delivered: scrape * speed,
+                ..waiting(500, end - distance)
+            }
+        };
+        let results = (0..count + 2).map(|scrape| on_leader(i64::from(scrape >= count), full(scrape)));
+        let found = play(&mut SubscriptionSkipped::new(), 0, results);
+        assert_eq!(found.len(), usize::from(opens), "{count} {distance} {speed}");
+    }
+}
+
+#[test]
+fn backlog_beyond_the_buffer_has_no_figure() {
+    let before = on_leader(1, GroupDetails { is_live: false, ..waiting(500, 500) });
+    let after = on_leader(2, waiting(33, 900));
+    let found = play(&mut SubscriptionSkipped::new(), 0, [before, before, after, after]);
+    assert!(cause(&found[0]).contains("at least 500") && !cause(&found[0]).contains("467"), "{found:?}");
+    assert!(details(&found[0]).evidence.is_empty());
+}
+
+#[test]
+fn skip_of_a_pinned_group_blames_no_replay() {
+    let stream = GroupDetails { is_live: true, checkpoint: Some(90), last_event: Some(95), ..GroupDetails::default() };
+    let (before, after) = (on_leader(1, GroupDetails { buffered: 20, ..stream }), on_leader(2, stream));
+    let found = play(&mut SubscriptionSkipped::new(), 0, [before, before, after, after]);
+    let remedy = &details(&found[0]).remedy;
+    assert!(!cause(&found[0]).contains("replay"), "{found:?}");
+    assert!(remedy.contains("create a second group") && remedy.contains("If someone has replayed"), "{remedy}");
+}

@@ -6,6 +6,7 @@ use tidegate_event::{Reading, Severity};
 
 use super::consumer::{Stall, time};
 use super::round::SubscriptionRound;
+use crate::consumer_reading::GroupDetails;
 use crate::kinds::charts::{self, STALL_BACKLOG};
 use crate::lagging::CHECK_PROJECTION;
 use crate::remedy::Target;
@@ -35,8 +36,8 @@ pub(super) enum Problem {
 }
 
 impl Problem {
-    /// Returns the texts for a problem that began at `since`. `unfinished`: the messages in the last details.
-    pub(super) fn describe(self, round: &SubscriptionRound, since: i64, unfinished: u64) -> Stall {
+    /// Returns the texts for a problem that began at `since`. `details`: the last ones.
+    pub(super) fn describe(self, round: &SubscriptionRound, since: i64, details: Option<&GroupDetails>) -> Stall {
         let mut evidence = round.evidence();
         let name = if self == Self::FallsBehind { BACKLOG } else { STALL_BACKLOG };
         evidence.extend(round.latest.backlog().map(|backlog| Reading::new(name, backlog.size, backlog.unit())));
@@ -44,7 +45,7 @@ impl Problem {
         evidence.extend(unlinked.map(|_| Reading::new(UNLINKED, 1.0, "1")));
         let shared = unlinked.filter(|unlinked| unlinked.groups.is_some());
         let incident = shared.map(|unlinked| format!("{}@{}", unlinked.projection, since / 1_000).into());
-        let cause = self.cause(round, &time(since), unfinished);
+        let cause = self.cause(round, &time(since), details);
         // The consumer works, and may catch up after an import.
         let severity = if self == Self::FallsBehind { Severity::Warning } else { Severity::Error };
         Stall { problem: self.summary(round), since, severity, cause, remedy: self.remedy(), evidence, incident }
@@ -74,21 +75,24 @@ impl Problem {
         }
     }
 
-    fn cause(self, round: &SubscriptionRound, since: &str, unfinished: u64) -> String {
+    fn cause(self, round: &SubscriptionRound, since: &str, details: Option<&GroupDetails>) -> String {
         let backlog = round.latest.backlog().filter(|backlog| backlog.size > 0.0);
-        let work = match (backlog, unfinished) {
+        let work = match (backlog, details.map_or(0, GroupDetails::unfinished)) {
             (Some(backlog), _) => format!("it has a known backlog of {backlog}"),
             (None, 0) => "there are more events".to_owned(),
             (None, 1) => "1 message is unfinished".to_owned(),
             (None, count) => format!("at least {} messages are unfinished", number(count as f64)),
         };
-        let stalled = format!("The subscription has made no progress since {since}, although {work}.");
+        let drained = details.filter(|details| details.is_drained());
+        let state = drained.map_or_else(|| format!("although {work}"), |_| "and has parked messages".to_owned());
+        let stalled = format!("The subscription has made no progress since {since}, {state}.");
         match self {
             Self::NoConsumer => format!("{stalled} No consumer is connected."),
             Self::Hangs => format!("{stalled} Its consumer has received messages, but does not acknowledge them."),
             Self::Retries => {
                 format!("{stalled} Its consumer does not acknowledge messages, so the server repeats or parks them.")
             }
+            Self::NoDelivery if drained.is_some() => format!("{stalled} No other message waits."),
             Self::NoDelivery => stalled + &positions(round).unwrap_or_default(),
             Self::FallsBehind => {
                 let distance = backlog.map(|backlog| format!(", and is {backlog} behind")).unwrap_or_default();

@@ -1,10 +1,11 @@
-//! The rule for a persistent subscription: messages are unfinished, and none finishes. Times are in milliseconds.
+//! The rule for a persistent subscription: it has messages, and acknowledges none. Times are in milliseconds.
 //!
 //! The server counts no acknowledgements, and a delivery is no progress, because messages are repeated. So the rule compares
-//! the buffers in the details of the group.
+//! the buffers in the details of the group. The source reads those only if the metrics leave a doubt.
 
 use serde::{Deserialize, Serialize};
 
+use super::counts::Counts;
 use super::round::SubscriptionRound;
 use crate::consumer_reading::{Checkpoints, Details, GroupDetails, MIN_CHECKPOINT};
 
@@ -12,23 +13,31 @@ use crate::consumer_reading::{Checkpoints, Details, GroupDetails, MIN_CHECKPOINT
 const COMPARE_AFTER: (u32, i64) = (4, 55_000);
 /// The time after which the server repeats a message by default.
 const DEFAULT_TIMEOUT: f64 = 30_000.0;
+/// The parked messages in a row that make a stall. Fewer may just be bad messages.
+const MIN_PARKED: f64 = 3.0;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Progress {
-    /// The first round with work since the last progress.
-    pub(super) waiting_since: Option<i64>,
-    /// The time without measurements by which that was moved.
+    /// Since when messages have certainly waited without progress.
+    waiting_since: Option<i64>,
+    /// Since when it has had work or has parked messages, and nothing has shown progress. This needs no details.
+    busy_since: Option<i64>,
+    /// The time without measurements by which the times were moved.
     skipped: i64,
     /// Whether an event has arrived since the last delivery.
     has_input: bool,
-    /// The deliveries since that round or the last reload, and the time of the last one.
+    /// The deliveries since `waiting_since` or the last reload, and the time of the last one.
     deliveries: f64,
     delivered_at: Option<i64>,
     checkpoints: Checkpoints,
+    /// The counts at the last progress or reload.
+    first: Option<Counts>,
+    /// When the first and the last message since the last progress were parked.
+    parked_at: Option<[i64; 2]>,
     /// Whether the source reads the details. Otherwise the metrics decide.
     has_details: bool,
-    /// Boxed, because most groups have no unfinished messages.
+    /// Boxed, because most groups have neither unfinished nor parked messages.
     last: Option<Box<Last>>,
 }
 
@@ -39,8 +48,8 @@ struct Last {
     at: i64,
     /// The rounds since then.
     age: u32,
-    /// The deliveries since the details before them, if the comparison has shown no progress.
-    futile_deliveries: Option<u64>,
+    /// Whether a healthy group would have shown progress in them; `None` if they were not compared, or have shown it.
+    is_overdue: Option<bool>,
 }
 
 /// The progress in a round.
@@ -61,22 +70,23 @@ impl Progress {
 
     pub(super) fn skip(&mut self, pause: i64) {
         let last = self.last.as_mut().map(|last| &mut last.at);
-        for time in [self.waiting_since.as_mut(), self.delivered_at.as_mut(), last].into_iter().flatten() {
+        let times = [self.waiting_since.as_mut(), self.busy_since.as_mut(), self.delivered_at.as_mut(), last];
+        for time in times.into_iter().flatten().chain(self.parked_at.iter_mut().flatten()) {
             *time += pause;
         }
         self.skipped += pause.max(0);
     }
 
-    pub(super) fn add(&mut self, round: &SubscriptionRound) -> Step {
+    pub(super) fn add(&mut self, round: &SubscriptionRound, open_after: i64) -> Step {
         self.count(round);
         let has_checkpoint = self.checkpoints.add(&round.current, &round.known);
-        if has_checkpoint {
-            self.last = None;
+        let (mut has_finished, mut is_drained) = (self.metrics_show_progress(round, has_checkpoint), false);
+        if has_finished {
+            (self.last, self.first, self.parked_at) = (None, None, None);
         }
-        let (mut has_finished, mut is_drained) = (has_checkpoint, false);
         match &round.details {
             Some(Details::Read(details)) => {
-                has_finished |= self.compare(details, round.at);
+                has_finished |= self.compare(details, round);
                 is_drained = details.is_drained();
             }
             Some(Details::Unread | Details::Missed) => self.has_details = true,
@@ -84,25 +94,24 @@ impl Progress {
             None => {}
         }
         has_finished |= !self.has_details && has_finished_all(round);
-        if has_finished || is_drained || (self.last.is_none() && !self.has_work(round)) {
-            (self.waiting_since, self.has_input) = (None, false);
-        }
-        if self.waiting_since.is_none() {
-            (self.skipped, self.deliveries, self.delivered_at) = (0, 0.0, None);
-            self.waiting_since = (!is_drained && self.has_work(round)).then_some(round.at);
-        }
-        Step { has_checkpoint, has_finished, is_drained }
+        let step = Step { has_checkpoint, has_finished, is_drained };
+        self.update_times(round, step, open_after);
+        step
     }
 
     /// Returns since when nothing has finished, if that is certain and has lasted for `delay`.
     pub(super) fn stalled_since(&self, round: &SubscriptionRound, delay: i64) -> Option<i64> {
-        let mut since = self.waiting_since?;
-        if self.has_details {
-            self.last.as_ref().filter(|last| self.shows_stall(last, round, round.at - since))?;
-        } else if !round.current.is_abandoned() && !self.fits_timeouts(round, round.at - since) {
-            since = self.delivered_at.unwrap_or(since);
-        }
-        (round.at - since >= delay).then_some(since - self.skipped)
+        self.waits_since(round, delay).or_else(|| self.parks_since(delay)).map(|since| since - self.skipped)
+    }
+
+    /// Returns since when it has had work, and nothing has shown progress.
+    pub(super) fn busy_since(&self) -> Option<i64> {
+        self.busy_since.or(self.waiting_since)
+    }
+
+    /// Returns whether that has lasted for `delay`, and only details can confirm a stall.
+    pub(super) fn is_suspect(&self, round: &SubscriptionRound, delay: i64) -> bool {
+        self.has_details && self.busy_since.is_some_and(|since| round.at - since >= delay)
     }
 
     /// Returns the time of the last delivery that has led to no progress.
@@ -110,9 +119,14 @@ impl Progress {
         self.delivered_at
     }
 
-    /// Returns the unfinished messages in the last details.
-    pub(super) fn unfinished(&self) -> u64 {
-        self.last.as_ref().map_or(0, |last| last.details.unfinished())
+    /// Returns whether it has parked a message since its last progress.
+    pub(super) fn has_parked(&self) -> bool {
+        self.parked_at.is_some()
+    }
+
+    /// Returns the last details, unless they had neither work nor parked messages.
+    pub(super) fn details(&self) -> Option<&GroupDetails> {
+        self.last.as_ref().map(|last| &last.details)
     }
 
     fn count(&mut self, round: &SubscriptionRound) {
@@ -125,47 +139,122 @@ impl Progress {
         if let Some(last) = &mut self.last {
             last.age = last.age.saturating_add(1);
         }
+        // Old details of a drained group show less than the metrics.
+        self.last.take_if(|last| last.details.is_drained() && last.age > 2 * COMPARE_AFTER.0);
+        if self.last.is_none() && (round.has_restarted() || !self.has_parked()) {
+            (self.first, self.parked_at) = (Counts::of_metrics(&round.known).filter(|_| !round.has_restarted()), None);
+        }
+        // The details may have shown the same message a round earlier.
+        if round.has_risen(|it| it.parked) && self.first.is_some_and(|first| round.current.parked > Some(first.parked))
+        {
+            self.parked_at.get_or_insert([round.at; 2])[1] = round.at;
+        }
+    }
+
+    /// Returns whether the metrics show an acknowledgement. While messages are parked, current details decide instead.
+    fn metrics_show_progress(&self, round: &SubscriptionRound, has_checkpoint: bool) -> bool {
+        let acknowledges = || Counts::of_metrics(&round.current).is_some_and(|now| self.acknowledges(now));
+        match &self.last {
+            _ if !self.has_parked() => has_checkpoint,
+            Some(last) => has_checkpoint && last.age > COMPARE_AFTER.0,
+            None => has_checkpoint || (has_finished_all(round) && acknowledges()),
+        }
+    }
+
+    fn acknowledges(&self, now: Counts) -> bool {
+        self.first.is_some_and(|first| now.acknowledges_since(first, self.checkpoints.attempts()))
     }
 
     /// Adds details. Returns whether they show that a message has finished.
-    fn compare(&mut self, details: &GroupDetails, at: i64) -> bool {
+    fn compare(&mut self, details: &GroupDetails, round: &SubscriptionRound) -> bool {
         self.has_details = true;
         self.checkpoints.configure(details);
-        let mut next = Last { details: *details, at, age: 0, futile_deliveries: None };
-        let mut has_finished = false;
+        let (now, at) = (Counts::of_details(details), round.at);
+        let first = *self.first.get_or_insert(now);
+        let acknowledges = self.acknowledges(now);
+        let checkpoint_after = details.min_checkpoint.saturating_add(details.in_flight) as f64;
+        let mut has_finished = details.is_drained() && acknowledges;
+        let mut is_overdue = None;
         match self.last.as_deref() {
             // Until now, each delivery may have been progress.
-            None => self.waiting_since = self.waiting_since.max(self.delivered_at),
-            Some(last) if details.is_reloaded_since(&last.details) => {}
+            None if self.deliveries <= checkpoint_after => {
+                self.waiting_since = self.waiting_since.max(self.delivered_at)
+            }
+            None => {}
+            Some(last) if details.is_reloaded_since(&last.details) => {
+                // A restart of the agent looks the same, but keeps the count.
+                let has_delivered = details.delivered > 0 && details.delivered != last.details.delivered;
+                has_finished = details.is_drained() && has_delivered && details.parked == last.details.parked;
+                // The server reports no parked messages until it has counted them.
+                let parked = now.parked.max(round.latest.parked.unwrap_or_default());
+                self.first = Some(Counts { parked, ..now });
+            }
             Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
-                has_finished = details.has_finished_since(&last.details);
-                next.futile_deliveries = (!has_finished).then(|| details.delivered - last.details.delivered);
+                let before = &last.details;
+                has_finished |=
+                    details.has_finished_since(before) || (acknowledges && details.checkpoint > before.checkpoint);
+                // A healthy group can keep its buffer full. Only its next checkpoint then shows progress.
+                let is_refilled = !details.is_live || details.last_event > before.last_event;
+                let may_work = details.delivered > before.delivered && acknowledges && is_refilled;
+                is_overdue = (!has_finished).then_some(!may_work || now.ended_since(first) > checkpoint_after);
                 self.waiting_since = self.waiting_since.filter(|_| details.unfinished() > 0);
             }
             Some(_) => return false,
         }
-        self.last = (!details.is_drained()).then(|| Box::new(next));
+        if has_finished {
+            (self.first, self.parked_at) = (Some(now), None);
+        }
+        let is_needed = !details.is_drained() || details.parked > 0;
+        self.last = is_needed.then(|| Box::new(Last { details: *details, at, age: 0, is_overdue }));
         has_finished
     }
 
-    fn has_work(&self, round: &SubscriptionRound) -> bool {
-        match &self.last {
-            Some(last) => last.details.unfinished() > 0,
-            None => self.has_input || round.in_flight() > 0.0 || round.current.has_abandoned_backlog(),
+    fn update_times(&mut self, round: &SubscriptionRound, step: Step, open_after: i64) {
+        self.has_input &= !step.has_finished && !step.is_drained;
+        let unfinished = self.details().filter(|details| !details.is_drained()).map(GroupDetails::unfinished);
+        let by_metrics = self.has_input || round.in_flight() > 0.0 || round.current.has_abandoned_backlog();
+        let has_work = !step.is_drained && unfinished.map_or(by_metrics, |count| count > 0);
+        let is_idle = step.is_drained || unfinished.map_or_else(|| has_finished_all(round), |count| count == 0);
+        let parks = self.parked_at.is_some_and(|[_, last]| round.at - last < open_after);
+        // A consumer that subscribes again after each error can be gone at each scrape.
+        let may_throw = !is_idle && round.delivered() > 0.0;
+        self.busy_since = self.busy_since().filter(|_| !step.has_finished && (parks || !is_idle));
+        self.busy_since = self.busy_since.or((has_work || parks || may_throw).then_some(round.at));
+
+        self.waiting_since.take_if(|_| step.has_finished || step.is_drained || (unfinished.is_none() && !has_work));
+        if self.waiting_since.is_none() {
+            (self.deliveries, self.delivered_at) = (0.0, None);
+            self.skipped = if self.has_parked() { self.skipped } else { 0 };
+            self.waiting_since = has_work.then_some(round.at);
         }
     }
 
-    /// Returns whether current details show a stall, and the settings of the group do not explain it.
-    fn shows_stall(&self, last: &Last, round: &SubscriptionRound, lasted: i64) -> bool {
-        let details = &last.details;
-        let Some(deliveries) = last.futile_deliveries.or(round.current.is_abandoned().then_some(0)) else {
-            return false;
-        };
-        let is_long_job = details.unfinished() == details.in_flight && lasted < details.timeout;
-        // A healthy group can keep its buffer full. Only its next checkpoint then shows progress.
-        let checkpoint_after = details.min_checkpoint.saturating_add(details.in_flight) as f64;
-        let awaits_checkpoint = !details.is_live && deliveries > 0 && self.deliveries <= checkpoint_after;
-        last.age < COMPARE_AFTER.0 && details.unfinished() > 0 && !is_long_job && !awaits_checkpoint
+    /// Returns since when messages have waited, if that has lasted for `delay`.
+    fn waits_since(&self, round: &SubscriptionRound, delay: i64) -> Option<i64> {
+        let mut since = self.waiting_since?;
+        if self.has_details {
+            let Last { details, is_overdue, .. } = self.current()?;
+            let is_long_job = details.unfinished() == details.in_flight && round.at - since < details.timeout;
+            if !is_overdue.unwrap_or(round.current.is_abandoned()) || details.unfinished() == 0 || is_long_job {
+                return None;
+            }
+        } else if !round.current.is_abandoned() && !self.fits_timeouts(round, round.at - since) {
+            since = self.delivered_at.unwrap_or(since);
+        }
+        (round.at - since >= delay).then_some(since)
+    }
+
+    /// Returns since when it has parked each message, if it has gone on doing so for `delay`.
+    fn parks_since(&self, delay: i64) -> Option<i64> {
+        let ([since, until], last) = (self.parked_at?, self.current()?);
+        let parked = last.details.parked as f64 - self.first?.parked;
+        (last.details.is_drained() && last.at >= until && parked >= MIN_PARKED && until - since >= delay)
+            .then_some(since)
+    }
+
+    /// Returns the last details if they are recent. Old ones open nothing.
+    fn current(&self) -> Option<&Last> {
+        self.last.as_deref().filter(|last| last.age < COMPARE_AFTER.0)
     }
 
     /// Returns whether the deliveries are those of messages that time out. Without details, others count as progress.

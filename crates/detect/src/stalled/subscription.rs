@@ -55,7 +55,7 @@ impl Subscription {
 
     /// `began_at`: the start of the open issue, if there is one.
     pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> StallChange {
-        let step = self.progress.add(round);
+        let step = self.progress.add(round, open_after);
         self.add(round);
         let growth = self.measure_backlog(round, step, open_after).map(|growth| (Problem::FallsBehind, growth.since));
         if let Some((problem, since)) = self.find_problem(round, open_after, open_after).or(growth) {
@@ -77,7 +77,7 @@ impl Subscription {
             *problem = current;
         }
         let since = *since.get_or_insert(began_at.unwrap_or(round.at));
-        let mut stall = problem.describe(round, since, self.progress.unfinished());
+        let mut stall = problem.describe(round, since, self.progress.details());
         // An older issue stays out of an incident. Its alert may be acknowledged, and would hide the other groups.
         stall.incident.take_if(|_| began_at.is_some_and(|began_at| began_at != since));
         StallChange::Met(stall)
@@ -96,7 +96,9 @@ impl Subscription {
     pub(super) fn has_stopped(&self, round: &SubscriptionRound, open_after: i64) -> bool {
         let delay = if round.current.is_abandoned() { 0 } else { CONNECTED_PENDING_AFTER.min(open_after / 4) };
         let found = || Some(self.find_problem(round, delay, open_after)?.0);
-        self.problem.map(|(problem, _)| problem).or_else(found).is_some_and(Problem::is_stop)
+        // The details of a large service cannot all be read before its first issue opens.
+        let is_suspect = || unreadable(round).is_none() && self.progress.is_suspect(round, delay);
+        self.problem.map(|(problem, _)| problem).or_else(found).map_or_else(is_suspect, Problem::is_stop)
     }
 
     fn add(&mut self, round: &SubscriptionRound) {
@@ -144,6 +146,8 @@ impl Subscription {
             Some(Problem::Faulted | Problem::Unread) => {
                 round.is_serving().then_some("The subscription accepts its consumers again.")
             }
+            // Parking drains a group too.
+            _ if round.latest.parked > Some(0.0) || self.progress.details().is_some_and(|last| last.parked > 0) => None,
             _ => step.is_drained.then_some("No message waits in the subscription."),
         }
     }
@@ -156,6 +160,8 @@ impl Subscription {
             Problem::NoConsumer
         } else if round.in_flight() > 0.0 {
             Problem::Hangs
+        } else if self.progress.has_parked() {
+            Problem::Retries
         } else {
             Problem::NoDelivery
         }

@@ -46,6 +46,9 @@ pub struct NodeState {
     pub unreached_peers: Vec<Name>,
     /// The number of voting nodes that its own view lists as following or catching up; `None` unless it lists itself as the leader.
     pub followers: Option<usize>,
+    /// Whether it has just led a minority of followers. It has failed since, or may be about to step down.
+    #[doc(hidden)]
+    pub had_follower: bool,
 }
 
 /// Whether a node runs.

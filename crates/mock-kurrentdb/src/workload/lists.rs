@@ -63,8 +63,10 @@ fn details(group: &Group) -> Value {
     details["outstandingMessagesCount"] = in_flight.into();
     details["parkedMessageCount"] = group.parked.into();
     details["connections"] = group.is_connected.then_some(connection).into_iter().collect();
+    let start = -i32::from(group.starts_at_end);
     details["config"] = json!({
-        "startFrom": -i32::from(group.starts_at_end),
+        "startFrom": if group.is_of_all() { 0 } else { start },
+        "startPosition": if group.is_of_all() { format!("C:{start}/P:{start}") } else { start.to_string() },
         "messageTimeoutMilliseconds": group.timeout * 1_000,
         "maxRetryCount": RETRIES,
         "minCheckPointCount": group.min_checkpoint,

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_detect::{Detector, IssueDetails, NodeFatal};
+use tidegate_detect::{ClusterConsensus, Detector, IssueDetails, NodeFatal};
 use tidegate_event::{
-    ClusterState, ClusterViews, Fields, IssueKey, LogLevel, LogRecord, NodeState, Resource, Severity,
+    ClusterState, ClusterViews, EventLoss, Fields, IssueKey, LogLevel, LogRecord, NodeState, NodeView, Presence,
+    Resource, Severity, ViewError, ViewErrorKind,
 };
 use tidegate_router::{Mute, MuteMatcher, Recipients, Records, RouteSettings, TimelineKind};
 use tidegate_sink::Profile;
@@ -29,11 +30,16 @@ async fn gossip(world: &World, router: &Running, has_lone_leader: bool) {
     state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
     state.leaders = vec![state.nodes[3].member.clone()];
     state.lone_leader = has_lone_leader.then(|| NODES[3].into());
+    publish(world, router, state).await;
+}
+
+async fn publish(world: &World, router: &Running, state: ClusterState) {
+    let failed = |node: &NodeState| Some(NodeView { node: node.name.clone(), view: Err(node.error.clone()?) });
     let views = ClusterViews {
         resource: Resource::new().with_cluster("orders"),
         at: world.now(),
         expected: None,
-        nodes: Vec::new(),
+        nodes: state.nodes.iter().filter_map(failed).collect(),
     };
     router.handle.publish(Arc::new(state).into_signals(views)).await.expect("it runs");
     wait(1).await;
@@ -140,4 +146,25 @@ async fn predicted_escalation_allows_for_a_planned_mute_and_for_the_alert_of_the
     wait(40).await;
     skip(2_700).await;
     assert_eq!(timeline(&pager, start), ["15 open", "45 open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn outage_is_edited_at_once_when_the_last_copy_starts() {
+    let world = World::new();
+    let chat = MockSink::with(Profile::new("chat").with_update_interval(Duration::from_hours(1)));
+    let detector = ClusterConsensus::availability().with_open_rounds(1).build().expect("valid settings");
+    let router = run(world.router().with_detector(detector).with_integration(integration("chat", &chat))).await;
+    let mut state = ClusterState::default();
+    state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
+    state.nodes[0].presence = Presence::Dead;
+    state.nodes[0].error = Some(ViewError { kind: ViewErrorKind::Refused, message: "refused".to_owned() });
+    state.losses.push(EventLoss::default());
+    state.losses[0].copies.push(NODES[0].into());
+    publish(&world, &router, state.clone()).await;
+    wait(5).await;
+    assert!(last(&chat).remedy.starts_with("Disable the automatic restart"), "{}", last(&chat).remedy);
+
+    state.nodes[0].presence = Presence::Up;
+    publish(&world, &router, state).await;
+    assert!(last(&chat).remedy.starts_with("Start or restart no node yet."), "{}", last(&chat).remedy);
 }

@@ -14,6 +14,7 @@ mod agent;
 #[path = "../shared/console.rs"]
 #[expect(dead_code, reason = "this test reads the open issues, not the console")]
 mod console;
+mod large_service;
 mod life;
 mod oracle;
 mod plan;

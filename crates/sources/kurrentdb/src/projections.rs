@@ -331,7 +331,7 @@ fn log_end(samples: &[Sample], leader: &Leader<'_>) -> Option<f64> {
 }
 
 /// Returns the value of the series of a metric that has a label.
-fn value(samples: &[Sample], metric: &str, (label, expected): (&str, &str)) -> Option<f64> {
+pub(crate) fn value(samples: &[Sample], metric: &str, (label, expected): (&str, &str)) -> Option<f64> {
     let has_label = |sample: &&Sample| sample.labels.value(label).is_some_and(|found| &**found == expected);
     samples.iter().filter(|sample| &*sample.name == metric).find(has_label).map(Sample::value)
 }

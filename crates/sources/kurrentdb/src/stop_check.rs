@@ -35,7 +35,7 @@ pub struct StopCheck {
     pub assumed_size: Option<usize>,
     /// Whether one of the reasons is that persistent subscriptions can skip their waiting messages.
     pub can_skip_messages: bool,
-    /// The subscriptions that had such messages at any moment of the check, some of them twice.
+    /// The subscriptions that have such messages.
     #[doc(hidden)]
     pub exposed_groups: Vec<String>,
 }
@@ -60,27 +60,25 @@ pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -
         first.leader().zip(first.node(&node.name)).is_some_and(|(one, other)| one.member == other.member)
     };
     let leader = target.as_ref().filter(is_leader).filter(|_| checks_subscriptions);
-    let read_groups = || OptionFuture::from(leader.map(|leader| Exposed::read(&inner.client, leader)));
-    let (mut later, scavenge, first_groups) =
-        join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), read_groups()).await;
-    pause(inner).await;
-    let last_groups = read_groups().await;
+    let groups = OptionFuture::from(leader.map(|leader| Exposed::find(&inner.client, leader)));
+    let (mut later, scavenge, exposed) =
+        join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), groups).await;
     // The last round follows the groups, which can take long to read.
     later.push(poller.poll(Retry::None, Calls::default()).await.state);
     let mut check = rules::judge(name, &first, &later);
     check.notes.extend(scavenge);
-    if let Some((first, last)) = first_groups.zip(last_groups) {
-        let exposed = first.confirm(last);
+    if let Some(exposed) = exposed {
         let sentences = exposed.sentences();
         // A single node can never stop, but its operator may restart its groups.
         check.can_skip_messages = !sentences.is_empty() && !check.is_final;
         if check.is_final { &mut check.notes } else { &mut check.reasons }.extend(sentences);
+        check.exposed_groups = exposed.names();
         check.notes.extend(exposed.failure);
-        check.exposed_groups = exposed.seen;
     }
     check
 }
 
+/// Runs the rounds between the first and the last one, and waits until that is due.
 async fn further_rounds(inner: &Inner, poller: &mut RoundPoller) -> Vec<ClusterState> {
     let mut states = Vec::new();
     for _ in 0..FURTHER_ROUNDS {
@@ -88,6 +86,7 @@ async fn further_rounds(inner: &Inner, poller: &mut RoundPoller) -> Vec<ClusterS
         // After another timeout, the other responses would be out of date.
         states.push(poller.poll(Retry::None, Calls::default()).await.state);
     }
+    pause(inner).await;
     states
 }
 

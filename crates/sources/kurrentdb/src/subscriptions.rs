@@ -9,7 +9,9 @@ use chrono::{DateTime, Utc};
 use futures::future::join_all;
 use http::StatusCode;
 use serde_json::Value;
-use tidegate_detect::internal::{ConsumerReading, Details, MIN_CHECKPOINT, SubscriptionReading, Unlinked};
+use tidegate_detect::internal::{
+    ConsumerReading, Details, GroupDetails, MIN_CHECKPOINT, SubscriptionReading, Unlinked,
+};
 use tidegate_event::internal::{Request, Shortage};
 use tidegate_event::{Name, Sample};
 use tokio::time::Instant;
@@ -133,7 +135,7 @@ impl Subscriptions {
                 }
             }
         }
-        self.read_details(client, node).await;
+        self.read_details(client, node, log_end(samples)).await;
         self.share_watched(&mut latest.lock().watched_groups);
         self.consumers.remove_deleted(samples);
         if self.loaded_at.is_some_and(|at| (origin.at - at).as_seconds_f64().abs() * pace < LOADING) {
@@ -142,14 +144,14 @@ impl Subscriptions {
         }
     }
 
-    async fn read_details(&mut self, client: &NodeClient, node: &Node) {
+    async fn read_details(&mut self, client: &NodeClient, node: &Node, log_end: Option<u64>) {
         let existing = self.last.iter_mut().filter(|(key, _)| !self.consumers.is_deleted(key));
         let mut due = schedule::select(existing.map(|(key, one)| (key, &mut one.schedule)));
         let (start, since) = (Instant::now(), self.process.map_or(0, |(since, _)| since));
         for batch in due.chunks_mut(DETAILS_PER_BATCH) {
             let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node, since))).await;
             for ((_, schedule), response) in batch.iter_mut().zip(responses) {
-                schedule.record(response);
+                schedule.record(response.map(|details| GroupDetails { log_end, ..details }));
             }
             if start.elapsed() > DETAILS_TIME {
                 break;
@@ -318,13 +320,20 @@ impl Subscription {
     }
 }
 
+/// Returns the commit position of the last event. The gossip has it too, but is older than the metrics.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is a positive whole number")]
+fn log_end(samples: &[Sample]) -> Option<u64> {
+    let position = crate::projections::value(samples, "kurrentdb.checkpoints", ("name", "index"))?;
+    (position > 0.0).then_some(position as u64)
+}
+
 fn list_groups(keys: &[&Key]) -> Name {
     let name = |(stream, group): &&Key| format!("{} on {stream}", group.as_deref().unwrap_or_default());
     format!("These groups use the same projection: {}.", join_names(keys.iter().map(name))).into()
 }
 
 /// Returns the groups in the leader's list.
-pub(crate) fn keys(list: &Value) -> Option<Vec<Key>> {
+pub(crate) fn keys(list: &Value) -> Option<BTreeSet<Key>> {
     Some(read(list)?.into_keys().collect())
 }
 

@@ -1,6 +1,5 @@
 //! `tidegate health --ok-to-stop`.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,10 +15,11 @@ use crate::run::requests::clusters;
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The time that `--wait` requires after it has last seen a group exposed, or two scrapes if that is longer. The agent must read the
-/// drained group before the restart, or it would report the backlog as skipped.
+/// The same after a refusal because of subscriptions. Each check sends a request for each group.
+const PAUSE_FOR_CONSUMERS: Duration = Duration::from_secs(15);
+/// The time that `--wait` requires after such a refusal, or two scrapes if that is longer. The agent must read the drained group
+/// before the restart, or it would report the backlog as skipped.
 const QUIET: Duration = Duration::from_secs(30);
-const ACCEPT_RISK: &str = "Let the consumers finish these messages, or pass --ignore-subscriptions to accept the risk.";
 
 pub(super) async fn run(
     cluster: &KurrentDb,
@@ -32,25 +32,27 @@ pub(super) async fn run(
     let node = node.rsplit('@').next().unwrap_or(node);
     let started = Instant::now();
     let quiet = QUIET.max(cluster.metrics_interval().unwrap_or_default().saturating_mul(2));
-    let (mut watched, mut exposed_at) = (BTreeSet::new(), None);
+    let mut refused_at = None;
     let mut check = loop {
         let mut check = check_once(cluster, node, state_dir, args).await;
         if check.can_skip_messages {
-            watched.extend(check.exposed_groups.iter().cloned());
-        }
-        if check.exposed_groups.iter().any(|group| watched.contains(group)) {
-            exposed_at = Some(Instant::now());
-        }
-        if !check.can_skip_messages && exposed_at.is_some_and(|at| at.elapsed() < quiet) {
+            refused_at = Some(Instant::now());
+        } else if refused_at.is_some_and(|at| at.elapsed() < quiet) {
             check.reasons.push(format!("A subscription had waiting messages less than {} s ago.", quiet.as_secs()));
         }
-        if check.is_ok() || check.is_final || started.elapsed() >= args.wait.unwrap_or_default() {
+        let remaining = args.wait.unwrap_or_default().saturating_sub(started.elapsed());
+        if check.is_ok() || check.is_final || remaining.is_zero() {
             break check;
         }
         screen.print(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
-        sleep(PAUSE).await;
+        sleep(remaining.min(if check.can_skip_messages { PAUSE_FOR_CONSUMERS } else { PAUSE })).await;
     };
-    check.notes.extend(check.can_skip_messages.then(|| ACCEPT_RISK.to_owned()));
+    if check.can_skip_messages {
+        check.notes.push(format!(
+            "Let the consumers finish these messages, and then wait {} s. Or pass --ignore-subscriptions to accept the risk.",
+            quiet.as_secs()
+        ));
+    }
     let text = if args.json {
         let StopCheck { reasons, notes, assumed_size, .. } = &check;
         let is_ok = check.is_ok();

@@ -12,6 +12,7 @@ const LIVE: GroupDetails = GroupDetails {
     is_of_all: false,
     starts_at_end: false,
     checkpoint_prepare: None,
+    log_end: None,
     buffered: 0,
     retries: 0,
     in_flight: 0,
@@ -212,4 +213,54 @@ fn stopped_projection_opens_after_missed_writes_and_closes_only_when_it_runs() {
     assert!(!has_closed(&run_with(&mut restarted, 130..140, |_| LIVE, stopped(false))));
     let findings = run(&mut restarted, 140..143, |_| LIVE);
     assert_eq!(cause(findings.last().expect("a close")), "The system projection runs again.");
+}
+
+/// Returns a drained group that has acknowledged some messages, and has parked others after `attempts` deliveries.
+fn drained(acknowledged: u64, parked: u64, attempts: u64) -> GroupDetails {
+    let events = 100 + acknowledged + parked;
+    let delivered = 100 + acknowledged + parked * attempts;
+    GroupDetails { parked, delivered, last_event: Some(events), checkpoint: Some(events / 10 * 10), ..LIVE }
+}
+
+#[test]
+fn group_that_parks_each_message_is_stalled_until_it_acknowledges_one() {
+    for attempts in [1, 11] {
+        let mut detector = subscription_detector();
+        let opened = run(&mut detector, 0..200, |round| drained(0, round.min(100), attempts));
+        assert_eq!(verdicts(&opened)[0], "630 met", "{attempts}");
+        assert!(cause(&opened[0]).contains("and has parked messages. Its consumer does not acknowledge"));
+        assert!(!has_closed(&opened), "{opened:?}");
+
+        let (mut restarted, last) = (subscription_detector(), opened.last().expect("an update"));
+        let issue = open_issue("subscription-stalled", last.key.resource().clone(), details(last).clone());
+        observe(&mut restarted, &issue.into());
+        assert!(!has_closed(&run(&mut restarted, 200..220, |round| drained(0, round, attempts))));
+        assert!(has_closed(&run(&mut restarted, 220..222, |_| drained(1, 220, attempts))));
+    }
+}
+
+#[test]
+fn some_bad_messages_are_no_stall() {
+    type Script = fn(u64) -> GroupDetails;
+    let cases: [(&str, Script); 4] = [
+        ("one batch", |round| drained(0, round.min(4) * 50, 11)),
+        ("two messages", |round| drained(0, round / 100, 11)),
+        ("each second one, by the server", |round| drained(round, round, 11)),
+        ("each second one, by the consumer", |round| drained(round, round, 1)),
+    ];
+    for (name, group) in cases {
+        assert_eq!(run(&mut subscription_detector(), 0..240, group), [], "{name}");
+    }
+}
+
+#[test]
+fn consumer_that_returns_at_a_reload_closes_the_issue_despite_old_parked_messages() {
+    let mut detector = subscription_detector();
+    assert!(!run(&mut detector, 0..50, |_| GroupDetails { parked: 5, ..BEHIND }).is_empty());
+    assert!(has_closed(&run(&mut detector, 50..53, |_| GroupDetails {
+        parked: 5,
+        delivered: 7,
+        leader_since: 1,
+        ..LIVE
+    })));
 }

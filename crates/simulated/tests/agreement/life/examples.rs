@@ -339,3 +339,21 @@ async fn the_remedies_name_a_lone_leader_after_it_has_stopped_until_a_majority_l
     let issues = open(&site, "cluster-consensus").await;
     assert!(!issues.is_empty() && !issues.iter().any(|issue| has_condition(&issue.remedy)), "{issues:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_crashed_node_may_start_while_the_leader_has_a_follower() {
+    let mut site = start(18, Style::All).await;
+    site.file.expected_nodes = Some(5);
+    site.agent.reload(site.file.source(site.story.seed, site.clock)).await;
+    site.blue.kill(3);
+    site.run(2 * MINUTE).await;
+    let issues = open(&site, "cluster-consensus").await;
+    let remedy = |words| &issues.iter().find(|issue| issue.summary.contains(words)).expect(words).remedy;
+    assert!(remedy("is down").contains("Start it if it has stopped"), "{issues:?}");
+    assert!(remedy("without showing a majority").contains("its followers running"), "{issues:?}");
+
+    site.blue.kill(1);
+    site.run(2 * MINUTE).await;
+    let events = site.agent.events.lock().expect("no panic");
+    assert!(events.iter().all(|event| !event.remedy.contains("ClusterSize=1")), "{events:?}");
+}

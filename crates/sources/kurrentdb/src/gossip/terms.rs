@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::safeguard::leader_without_follower;
 use tidegate_detect::internal::{LEADER_PROOF, to_ms};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence};
 
@@ -24,6 +25,17 @@ struct Term {
     leads: Age,
     /// `None` while it lists a majority as its followers.
     lacks_majority: Option<Age>,
+    /// `None` if it has a majority, or has stayed the leader without any follower.
+    minority: Option<Minority>,
+}
+
+/// The followers of a leader without a majority.
+#[derive(Debug, Clone, Copy, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Minority {
+    Follows,
+    /// In milliseconds.
+    LostAt(i64),
 }
 
 /// How long the responses of a node have shown something. It has no end time, so that a steady cluster causes no write.
@@ -42,8 +54,12 @@ impl Terms {
         for node in state.nodes.iter().filter(|node| node.presence == Presence::Up) {
             let last = self.members.remove(&node.member);
             if node.role == Some(MemberRole::Leader) {
-                self.members.insert(node.member.clone(), Term::after(last, node, state.lacks_majority(node), now));
+                self.members.insert(node.member.clone(), Term::after(last, node, state, now));
             }
+        }
+        for node in &mut state.nodes {
+            let term = self.members.get(&node.member).filter(|term| term.process == node.instance);
+            node.had_follower = term.is_some_and(|term| term.minority.is_some());
         }
         // A node that has reported the size 1 needs no further proof.
         let is_size_one = state.size.of_leader == Some(1);
@@ -59,9 +75,10 @@ impl Terms {
         state.leaders = leaders;
 
         let shows_majority = |leader: &NodeState| leader.followers.is_some() && !state.lacks_majority(leader);
-        self.last_lone = state.lone_leader.clone().or(self.last_lone.take());
-        self.last_lone.take_if(|_| state.leader().is_some_and(shows_majority));
-        state.former_lone_leader = self.last_lone.clone().filter(|_| state.lone_leader.is_none());
+        let alone = leader_without_follower(state).cloned();
+        self.last_lone = alone.clone().or(self.last_lone.take());
+        self.last_lone.take_if(|name| state.has_follower(name) || state.leader().is_some_and(shows_majority));
+        state.former_lone_leader = self.last_lone.clone().filter(|_| alone.is_none());
     }
 
     /// Returns whether the only leader has proved that it stays the leader.
@@ -82,11 +99,19 @@ impl Terms {
 
 impl Term {
     /// Returns the term after a further response of the leader.
-    fn after(last: Option<Self>, node: &NodeState, lacks_majority: bool, now: i64) -> Self {
+    fn after(last: Option<Self>, node: &NodeState, state: &ClusterState, now: i64) -> Self {
+        let lacks_majority = state.lacks_majority(node);
         // A lone leader elects itself again whenever a peer arrives.
         let continues = |term: &Self| term.epoch == node.epoch || (term.is_lone() && lacks_majority);
         let last = last.filter(|term| term.process == node.instance).filter(continues);
+        let minority = match last.as_ref().and_then(|term| term.minority) {
+            _ if state.has_follower(&node.name) => lacks_majority.then_some(Minority::Follows),
+            Some(Minority::Follows) => Some(Minority::LostAt(now)),
+            Some(Minority::LostAt(at)) if (now - at).abs() < to_ms(LEADER_PROOF) => Some(Minority::LostAt(at)),
+            _ => None,
+        };
         Self {
+            minority,
             process: node.instance.clone(),
             epoch: node.epoch.clone(),
             leads: Age::after(last.as_ref().map(|term| term.leads), now),

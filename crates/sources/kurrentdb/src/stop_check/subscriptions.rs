@@ -15,6 +15,8 @@ use crate::subscriptions::{self, DETAILS_PER_BATCH, SUBSCRIPTIONS, details};
 
 /// The time for reading the details of all groups once.
 const READ_TIME: Duration = Duration::from_secs(20);
+/// The time between the two readings, in which a healthy consumer finishes a batch.
+const CONFIRM_AFTER: Duration = Duration::from_secs(6);
 /// The most groups that a result names.
 const NAMED: usize = 10;
 
@@ -22,45 +24,49 @@ const NAMED: usize = 10;
 #[derive(Default)]
 pub(super) struct Exposed {
     groups: BTreeMap<Key, GroupDetails>,
-    /// The groups that were read, and are not exposed.
-    drained: BTreeSet<Key>,
-    /// The names of the groups that were exposed in any reading.
-    pub(super) seen: Vec<String>,
     /// The sentence about the groups that cannot be read.
     pub(super) failure: Option<String>,
 }
 
 impl Exposed {
-    /// Reads all groups of a leader. A replay shows only in the details, so each group needs a request.
-    pub(super) async fn read(client: &NodeClient, leader: &Node) -> Self {
-        let list = client.get_json(leader, &SUBSCRIPTIONS).await;
-        let keys = match list.and_then(|list| subscriptions::keys(&list).ok_or_else(|| UNKNOWN_FORMAT.to_owned())) {
+    /// Returns the groups that are exposed in two readings. A replay shows only in the details, so each group needs a request.
+    pub(super) async fn find(client: &NodeClient, leader: &Node) -> Self {
+        let keys = match list(client, leader).await {
             Ok(keys) => keys,
             Err(reason) => {
                 let failure = Some(unknown("the persistent subscriptions", &format!(": {reason}")));
                 return Self { failure, ..Self::default() };
             }
         };
-        let read =
-            |key: Key| async move { details::request(&key, client, leader, 0).await.map(|details| (key, details)) };
-        let responses = stream::iter(keys.clone()).map(read).buffered(DETAILS_PER_BATCH).take_until(sleep(READ_TIME));
-        let mut groups: BTreeMap<_, _> = responses.filter_map(std::future::ready).collect().await;
-        let (count, unread) = (keys.len(), keys.len() - groups.len());
-        let failure =
-            (unread > 0).then(|| unknown(&format!("the details of {unread} of {count} persistent subscriptions"), ""));
-        let drained = groups.extract_if(.., |_, details| details.exposure().is_none()).map(|(key, _)| key).collect();
-        Self { seen: groups.keys().map(name).collect(), groups, drained, failure }
+        let mut exposed = Self::default();
+        exposed.read(keys, client, leader).await;
+        if !exposed.groups.is_empty() {
+            sleep(CONFIRM_AFTER.div_f64(client.pace)).await;
+            if let Ok(existing) = list(client, leader).await {
+                exposed.groups.retain(|key, _| existing.contains(key));
+            }
+            exposed.read(exposed.groups.keys().cloned().collect(), client, leader).await;
+        }
+        exposed
     }
 
-    /// Keeps the groups that a `later` reading does not show to be safe.
-    pub(super) fn confirm(mut self, mut later: Self) -> Self {
-        let is_deleted = |key: &Key| later.failure.is_none() && !later.groups.contains_key(key);
-        self.groups.retain(|key, _| !later.drained.contains(key) && !is_deleted(key));
-        for (key, details) in &mut self.groups {
-            *details = later.groups.remove(key).unwrap_or(*details);
+    /// Reads these groups. One that cannot be read stays exposed if it was.
+    async fn read(&mut self, keys: BTreeSet<Key>, client: &NodeClient, leader: &Node) {
+        let count = keys.len();
+        let read =
+            |key: Key| async move { details::request(&key, client, leader, 0).await.map(|details| (key, details)) };
+        let responses = stream::iter(keys).map(read).buffered(DETAILS_PER_BATCH).take_until(sleep(READ_TIME));
+        let groups: Vec<_> = responses.filter_map(std::future::ready).collect().await;
+        if groups.len() < count {
+            let subject = format!("the details of {} of {count} persistent subscriptions", count - groups.len());
+            self.failure.get_or_insert(unknown(&subject, ""));
         }
-        self.seen.append(&mut later.seen);
-        Self { failure: self.failure.or(later.failure), ..self }
+        self.groups.extend(groups);
+        self.groups.retain(|_, details| details.exposure().is_some());
+    }
+
+    pub(super) fn names(&self) -> Vec<String> {
+        self.groups.keys().map(name).collect()
     }
 
     /// Returns a sentence for each group.
@@ -77,6 +83,10 @@ impl Exposed {
         let rest = rest.map(|rest| format!("Further subscriptions that can skip messages: {rest}."));
         self.groups.iter().take(NAMED).filter_map(describe).chain(rest).collect()
     }
+}
+
+async fn list(client: &NodeClient, leader: &Node) -> Result<BTreeSet<Key>, String> {
+    subscriptions::keys(&client.get_json(leader, &SUBSCRIPTIONS).await?).ok_or_else(|| UNKNOWN_FORMAT.to_owned())
 }
 
 fn name((stream, group): &Key) -> String {

@@ -26,7 +26,8 @@ fn read(details: &Value, leader_since: i64) -> Option<GroupDetails> {
         leader_since,
         is_live: details["status"].as_str()? == "Live",
         is_of_all: details["eventStreamId"] == "$all",
-        starts_at_end: config["startFrom"] == -1,
+        // On `$all`, `startFrom` is always 0.
+        starts_at_end: config["startFrom"] == -1 || config["startPosition"] == "C:-1/P:-1",
         buffered: count(&details["readBufferCount"])?,
         retries: count(&details["retryBufferCount"])?,
         in_flight: count(&details["outstandingMessagesCount"])?,
@@ -35,6 +36,7 @@ fn read(details: &Value, leader_since: i64) -> Option<GroupDetails> {
         checkpoint: position(checkpoint),
         checkpoint_prepare: checkpoint.as_str().and_then(|text| text.split_once("/P:")?.1.parse().ok()),
         last_event: position(&details["lastKnownEventPosition"]),
+        log_end: None,
         timeout: config["messageTimeoutMilliseconds"].as_i64()?,
         max_retries: count(&config["maxRetryCount"])?,
         min_checkpoint: count(&config["minCheckPointCount"])?,

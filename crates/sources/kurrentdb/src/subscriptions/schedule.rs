@@ -26,6 +26,8 @@ pub(super) struct Schedule {
     is_outdated: bool,
     /// Whether the metrics suggest unfinished messages.
     has_work: bool,
+    /// Whether they have shown newly parked messages since the last details.
+    has_parked: bool,
     /// The scrapes since the last request, and since the last checkpoint that has shown progress.
     age: u32,
     stuck_for: u32,
@@ -40,7 +42,7 @@ pub(super) struct Schedule {
 enum Reason {
     /// It was exposed on the former leader.
     Reloaded,
-    /// The last details had unfinished messages, and the next ones show whether there is progress.
+    /// It has unfinished or newly parked messages, and the next details show whether there is progress.
     Compare,
     /// It has work, and no details since its last progress.
     Suspect,
@@ -48,7 +50,7 @@ enum Reason {
     Watched,
     /// It seems idle, but has had no request yet.
     First,
-    /// It is busy, and becomes exposed if messages wait.
+    /// It is busy, and has parked messages or becomes exposed if messages wait.
     Routine,
     /// The metrics show no change, but they do not show everything.
     Refresh,
@@ -69,6 +71,7 @@ impl Schedule {
         // A new event changes nothing for a group that already has unfinished messages.
         let has_first_event = now.end() != before.end() && self.details.is_some_and(|last| last.unfinished() == 0);
         self.is_outdated |= values(now) != values(before) || has_first_event;
+        self.has_parked |= now.parked > before.parked;
         if now.parked < before.parked {
             // The first response may not show the replayed messages yet.
             self.watched_for = AFTER_EXPOSURE;
@@ -82,7 +85,7 @@ impl Schedule {
             self.checkpoints.configure(&details);
             let is_exposed = details.exposure().is_some();
             self.watched_for = if is_exposed { AFTER_EXPOSURE } else { self.watched_for.saturating_sub(1) };
-            (self.details, self.is_outdated, self.failures) = (Some(details), false, 0);
+            (self.details, self.is_outdated, self.has_parked, self.failures) = (Some(details), false, false, 0);
         } else {
             self.failures = self.failures.saturating_add(1);
             self.details.take_if(|_| self.failures >= ATTEMPTS);
@@ -145,9 +148,12 @@ impl Schedule {
         } else if !self.is_outdated {
             (!details.is_drained()).then_some(Reason::Refresh)
         } else if self.stuck_for < PATIENCE {
-            None
+            self.has_parked.then_some(Reason::Routine)
+        } else if details.is_drained() && self.has_work {
+            Some(Reason::Suspect)
         } else if details.is_drained() {
-            self.has_work.then_some(Reason::Suspect)
+            // A group that parks each message looks idle, and so does its recovery.
+            self.has_parked.then_some(Reason::Compare).or((details.parked > 0).then_some(Reason::Routine))
         } else {
             Some(if self.stuck_for < self.age { Reason::Suspect } else { Reason::Compare })
         }

@@ -197,7 +197,8 @@ async fn a_restart_before_two_deaths_replaces_neither() {
 #[tokio::test(start_paused = true)]
 async fn the_leader_may_not_stop_while_a_group_can_skip_its_messages() {
     type Expose = fn(&mut Group);
-    let cases: [(&str, Expose, &str); 3] = [
+    let cases: [(&str, Expose, &str); 4] = [
+        ("$all", |group| (group.batch, group.starts_at_end) = (20, true), "has no checkpoint"),
         ("$all", |group| group.batch = 20, "if the group has a filter"),
         ("jobs", |group| (group.batch, group.starts_at_end) = (20, true), "has no checkpoint"),
         (
