@@ -192,7 +192,7 @@ impl Stalled {
             if verdict.is_some()
                 && let Some(has_stopped) = consumer.state.has_stopped
             {
-                left = self.services.update(&resource, has_stopped);
+                left = self.services.update(&resource, has_stopped, consumer.state.is_inconclusive);
             }
             consumer.state.add(sample);
             verdict

@@ -33,6 +33,9 @@ pub(super) struct Consumer {
     /// Whether the consumer of a subscription has stopped; `None` before the first round, and for a projection.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) has_stopped: Option<bool>,
+    /// Whether that consumer could not show its recovery now.
+    #[serde(skip)]
+    pub(super) is_inconclusive: bool,
 }
 
 /// The kinds of consumers.
@@ -133,7 +136,8 @@ impl Tracked<Consumer> {
 
     fn judge(&mut self, kind: Kind, open_after: i64) -> StallChange {
         let began_at = self.began_at();
-        let Consumer { round, must_report, projection, subscription, pending, has_stopped, .. } = &mut self.state;
+        let Consumer { round, must_report, projection, subscription, pending, has_stopped, is_inconclusive, .. } =
+            &mut self.state;
         let mut is_new = std::mem::take(must_report) || round.has_changed();
         let verdict = match kind {
             Kind::Projection => {
@@ -148,6 +152,7 @@ impl Tracked<Consumer> {
                 let verdict = subscription.judge(&round, began_at, open_after);
                 is_new |= subscription.problem != former;
                 *pending = subscription.pending(&round, open_after).map(|problem| (problem, Severity::Error));
+                *is_inconclusive = subscription.progress.is_inconclusive(&round);
                 *has_stopped = Some(subscription.has_stopped(&round, open_after));
                 verdict
             }

@@ -1,4 +1,4 @@
-//! Tells acknowledgements from parking. Both empty the buffers of a subscription and move its checkpoint.
+//! Distinguishes acknowledgements from parking. Both empty the buffers of a subscription and move its checkpoint.
 
 use serde::{Deserialize, Serialize};
 

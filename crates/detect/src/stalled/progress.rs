@@ -35,6 +35,8 @@ pub(super) struct Progress {
     first: Option<Counts>,
     /// When the first and the last message since the last progress were parked.
     parked_at: Option<[i64; 2]>,
+    /// The parked count when it last had unfinished messages. It outlasts missing data.
+    parked_with_work: Option<f64>,
     /// Whether the source reads the details. Otherwise the metrics decide.
     has_details: bool,
     /// Boxed, because most groups have neither unfinished nor parked messages.
@@ -65,7 +67,7 @@ pub(super) struct Step {
 
 impl Progress {
     pub(super) fn reset(&mut self) {
-        *self = Self { has_details: self.has_details, ..Self::default() };
+        *self = Self { has_details: self.has_details, parked_with_work: self.parked_with_work, ..Self::default() };
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
@@ -77,9 +79,13 @@ impl Progress {
         self.skipped += pause.max(0);
     }
 
-    pub(super) fn add(&mut self, round: &SubscriptionRound, open_after: i64) -> Step {
+    pub(super) fn add(&mut self, round: &SubscriptionRound) -> Step {
         self.count(round);
         let has_checkpoint = self.checkpoints.add(&round.current, &round.known);
+        // The source leaves out the 0 that a new leader reports until it has counted the parked messages.
+        if round.current.parked.is_none() && round.latest.parked > Some(0.0) {
+            return Step { has_checkpoint: false, has_finished: false, is_drained: false };
+        }
         let (mut has_finished, mut is_drained) = (self.metrics_show_progress(round, has_checkpoint), false);
         if has_finished {
             (self.last, self.first, self.parked_at) = (None, None, None);
@@ -88,6 +94,8 @@ impl Progress {
             Some(Details::Read(details)) => {
                 has_finished |= self.compare(details, round);
                 is_drained = details.is_drained();
+                self.parked_with_work =
+                    (details.unfinished() > 0).then_some(details.parked as f64).or(self.parked_with_work);
             }
             Some(Details::Unread | Details::Missed) => self.has_details = true,
             Some(Details::Failed) => (self.has_details, self.last) = (false, None),
@@ -95,7 +103,7 @@ impl Progress {
         }
         has_finished |= !self.has_details && has_finished_all(round);
         let step = Step { has_checkpoint, has_finished, is_drained };
-        self.update_times(round, step, open_after);
+        self.update_times(round, step);
         step
     }
 
@@ -109,9 +117,22 @@ impl Progress {
         self.busy_since.or(self.waiting_since)
     }
 
-    /// Returns whether that has lasted for `delay`, and only details can confirm a stall.
+    /// Returns whether it has been busy for `delay`, and only details can confirm a stall.
     pub(super) fn is_suspect(&self, round: &SubscriptionRound, delay: i64) -> bool {
         self.has_details && self.busy_since.is_some_and(|since| round.at - since >= delay)
+    }
+
+    /// Returns whether a healthy consumer could show no progress now: it has no message, or a job within its timeout.
+    pub(super) fn is_inconclusive(&self, round: &SubscriptionRound) -> bool {
+        match self.waiting_since {
+            Some(since) => self.details().is_some_and(|details| is_long_job(details, round.at - since)),
+            None => self.parked_at.is_some_and(|[_, last]| round.at - last > 2 * COMPARE_AFTER.1),
+        }
+    }
+
+    /// Returns whether a drained group may have parked its last messages.
+    pub(super) fn may_have_parked(&self) -> bool {
+        self.details().is_some_and(|last| last.parked > 0 && self.parked_with_work != Some(last.parked as f64))
     }
 
     /// Returns the time of the last delivery that has led to no progress.
@@ -138,6 +159,9 @@ impl Progress {
         self.has_input = round.delivered() <= 0.0 && (self.has_input || round.new_events() > 0.0);
         if let Some(last) = &mut self.last {
             last.age = last.age.saturating_add(1);
+        }
+        if round.known.in_flight > Some(0.0) || round.known.has_abandoned_backlog() {
+            self.parked_with_work = self.parked_with_work.or(round.known.parked);
         }
         // Old details of a drained group show less than the metrics.
         self.last.take_if(|last| last.details.is_drained() && last.age > 2 * COMPARE_AFTER.0);
@@ -182,12 +206,7 @@ impl Progress {
             }
             None => {}
             Some(last) if details.is_reloaded_since(&last.details) => {
-                // A restart of the agent looks the same, but keeps the count.
-                let has_delivered = details.delivered > 0 && details.delivered != last.details.delivered;
-                has_finished = details.is_drained() && has_delivered && details.parked == last.details.parked;
-                // The server reports no parked messages until it has counted them.
-                let parked = now.parked.max(round.latest.parked.unwrap_or_default());
-                self.first = Some(Counts { parked, ..now });
+                (has_finished, self.first) = (false, Some(now));
             }
             Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
                 let before = &last.details;
@@ -209,13 +228,13 @@ impl Progress {
         has_finished
     }
 
-    fn update_times(&mut self, round: &SubscriptionRound, step: Step, open_after: i64) {
+    fn update_times(&mut self, round: &SubscriptionRound, step: Step) {
         self.has_input &= !step.has_finished && !step.is_drained;
         let unfinished = self.details().filter(|details| !details.is_drained()).map(GroupDetails::unfinished);
         let by_metrics = self.has_input || round.in_flight() > 0.0 || round.current.has_abandoned_backlog();
         let has_work = !step.is_drained && unfinished.map_or(by_metrics, |count| count > 0);
         let is_idle = step.is_drained || unfinished.map_or_else(|| has_finished_all(round), |count| count == 0);
-        let parks = self.parked_at.is_some_and(|[_, last]| round.at - last < open_after);
+        let parks = self.has_parked();
         // A consumer that subscribes again after each error can be gone at each scrape.
         let may_throw = !is_idle && round.delivered() > 0.0;
         self.busy_since = self.busy_since().filter(|_| !step.has_finished && (parks || !is_idle));
@@ -234,8 +253,10 @@ impl Progress {
         let mut since = self.waiting_since?;
         if self.has_details {
             let Last { details, is_overdue, .. } = self.current()?;
-            let is_long_job = details.unfinished() == details.in_flight && round.at - since < details.timeout;
-            if !is_overdue.unwrap_or(round.current.is_abandoned()) || details.unfinished() == 0 || is_long_job {
+            if !is_overdue.unwrap_or(round.current.is_abandoned())
+                || details.unfinished() == 0
+                || is_long_job(details, round.at - since)
+            {
                 return None;
             }
         } else if !round.current.is_abandoned() && !self.fits_timeouts(round, round.at - since) {
@@ -263,6 +284,11 @@ impl Progress {
         // A slow consumer would have caused a checkpoint by now.
         self.deliveries >= 2.0 * MIN_CHECKPOINT && (timeouts / 2.0..=timeouts * 1.5).contains(&self.deliveries)
     }
+}
+
+/// Returns whether all unfinished messages are in flight, and have not timed out.
+fn is_long_job(details: &GroupDetails, lasted: i64) -> bool {
+    details.unfinished() == details.in_flight && lasted < details.timeout
 }
 
 /// Returns whether the metrics show a consumer that has acknowledged all its messages.

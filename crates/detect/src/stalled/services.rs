@@ -33,6 +33,8 @@ enum Member {
     Alone,
     /// It has no issue yet, but the issues of this incident list it.
     Listed(Name),
+    /// It is listed, but could not show its recovery now. So it keeps no issue open.
+    Inconclusive(Name),
     Open(OpenIssue),
 }
 
@@ -48,16 +50,26 @@ impl Member {
     fn incident(&self) -> Option<&Name> {
         match self {
             Self::Pending | Self::Alone => None,
-            Self::Listed(incident) | Self::Open(OpenIssue { incident, .. }) => Some(incident),
+            Self::Listed(incident) | Self::Inconclusive(incident) | Self::Open(OpenIssue { incident, .. }) => {
+                Some(incident)
+            }
         }
     }
 }
 
 impl Services {
     /// Records the result of a round. Returns the issue of a stream that leaves its incident.
-    pub(super) fn update(&mut self, subscription: &Resource, has_stopped: bool) -> Option<OpenIssue> {
+    pub(super) fn update(
+        &mut self,
+        subscription: &Resource,
+        has_stopped: bool,
+        is_inconclusive: bool,
+    ) -> Option<OpenIssue> {
         if has_stopped {
-            self.members.entry(subscription.clone()).or_insert(Member::Pending);
+            let member = self.members.entry(subscription.clone()).or_insert(Member::Pending);
+            if let Member::Listed(incident) | Member::Inconclusive(incident) = member.clone() {
+                *member = if is_inconclusive { Member::Inconclusive(incident) } else { Member::Listed(incident) };
+            }
             return None;
         }
         let Member::Open(issue) = self.members.remove(subscription)? else { return None };
@@ -96,7 +108,11 @@ impl Services {
     /// Keeps the issue of a recovered stream open if the others have none yet. Returns whether it does.
     pub(super) fn keep_open(&mut self, subscription: &Resource, issue: OpenIssue, cause: &'static str) -> bool {
         let is_needed = !self.unreported(subscription, &issue.incident).is_empty();
-        self.kept.extend(is_needed.then(|| (subscription.clone(), (issue, cause))));
+        if is_needed {
+            self.kept.insert(subscription.clone(), (issue, cause));
+        } else {
+            self.end(subscription, &issue.incident);
+        }
         is_needed
     }
 
@@ -110,6 +126,7 @@ impl Services {
             let key = with_incident(IssueKey::new(SUBSCRIPTION.kind, own.clone()), issue.incident.clone());
             let others = self.unreported(&own, &issue.incident);
             if others.is_empty() {
+                self.end(&own, &issue.incident);
                 findings.push(Finding::new(key, Condition::cleared(cause), now));
                 continue;
             }
@@ -154,9 +171,24 @@ impl Services {
 
     /// Returns the stopped streams of an incident, unless one of them has an issue.
     fn unreported(&mut self, own: &Resource, incident: &Name) -> Vec<&Resource> {
-        let members = self.group(own).into_iter().flatten().filter(|(_, member)| member.incident() == Some(incident));
+        let members = self.members_of(own, incident).filter(|(_, member)| !matches!(member, Member::Inconclusive(_)));
         let listed = members.map(|(stream, member)| matches!(member, Member::Listed(_)).then_some(stream));
         listed.collect::<Option<_>>().unwrap_or_default()
+    }
+
+    /// Releases the streams of an incident for the next one, if only inconclusive ones are left.
+    fn end(&mut self, own: &Resource, incident: &Name) {
+        if self.members_of(own, incident).all(|(_, member)| matches!(member, Member::Inconclusive(_))) {
+            self.members_of(own, incident).for_each(|(_, member)| *member = Member::Pending);
+        }
+    }
+
+    fn members_of<'a>(
+        &'a mut self,
+        own: &Resource,
+        incident: &Name,
+    ) -> impl Iterator<Item = (&'a Resource, &'a mut Member)> {
+        self.group(own).into_iter().flatten().filter(move |(_, member)| member.incident() == Some(incident))
     }
 
     /// Returns the subscriptions with the same cluster and group name.

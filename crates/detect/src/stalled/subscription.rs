@@ -55,7 +55,7 @@ impl Subscription {
 
     /// `began_at`: the start of the open issue, if there is one.
     pub(super) fn judge(&mut self, round: &SubscriptionRound, began_at: Option<i64>, open_after: i64) -> StallChange {
-        let step = self.progress.add(round, open_after);
+        let step = self.progress.add(round);
         self.add(round);
         let growth = self.measure_backlog(round, step, open_after).map(|growth| (Problem::FallsBehind, growth.since));
         if let Some((problem, since)) = self.find_problem(round, open_after, open_after).or(growth) {
@@ -146,8 +146,7 @@ impl Subscription {
             Some(Problem::Faulted | Problem::Unread) => {
                 round.is_serving().then_some("The subscription accepts its consumers again.")
             }
-            // Parking drains a group too.
-            _ if round.latest.parked > Some(0.0) || self.progress.details().is_some_and(|last| last.parked > 0) => None,
+            _ if self.progress.may_have_parked() => None,
             _ => step.is_drained.then_some("No message waits in the subscription."),
         }
     }

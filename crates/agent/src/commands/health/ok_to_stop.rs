@@ -15,7 +15,7 @@ use crate::run::requests::clusters;
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The same after a refusal because of subscriptions. Each check sends a request for each group.
+/// The pause after a refusal because of subscriptions. Each check sends a request for each group.
 const PAUSE_FOR_CONSUMERS: Duration = Duration::from_secs(15);
 /// The time that `--wait` requires after such a refusal, or two scrapes if that is longer. The agent must read the drained group
 /// before the restart, or it would report the backlog as skipped.

@@ -34,7 +34,17 @@ fn run_with(
     group: impl Fn(u64) -> GroupDetails,
     payloads: impl Fn(u64, GroupDetails, DateTime<Utc>) -> Vec<Sample>,
 ) -> Vec<Finding> {
-    let labels: Labels = [("event_stream_id", "$ce-order"), ("group_name", "billing")].into_iter().collect();
+    run_on("$ce-order", detector, rounds, group, payloads)
+}
+
+fn run_on(
+    stream: &str,
+    detector: &mut Stalled,
+    rounds: std::ops::Range<u32>,
+    group: impl Fn(u64) -> GroupDetails,
+    payloads: impl Fn(u64, GroupDetails, DateTime<Utc>) -> Vec<Sample>,
+) -> Vec<Finding> {
+    let labels: Labels = [("event_stream_id", stream), ("group_name", "billing")].into_iter().collect();
     let mut findings = Vec::new();
     for round in rounds {
         let (group, at) = (group(round.into()), at(i64::from(round) * 15));
@@ -263,4 +273,31 @@ fn consumer_that_returns_at_a_reload_closes_the_issue_despite_old_parked_message
         leader_since: 1,
         ..LIVE
     })));
+}
+
+#[test]
+fn consumer_that_finishes_during_missing_data_closes_the_issue_despite_old_parked_messages() {
+    let mut detector = subscription_detector();
+    assert!(!run(&mut detector, 0..50, |_| GroupDetails { parked: 5, buffered: 5, ..LIVE }).is_empty());
+    assert!(has_closed(&run(&mut detector, 60..63, |_| GroupDetails { parked: 5, ..LIVE })));
+}
+
+#[test]
+fn quiet_streams_stay_in_the_alert_of_their_service_but_do_not_keep_it_open() {
+    type Script = fn(u64) -> GroupDetails;
+    let streams: [(&str, Script); 3] = [
+        ("busy", |round| drained(round.saturating_sub(100), round.min(100), 11)),
+        ("quiet", |round| drained(0, round.min(1), 11)),
+        ("jobs", |_| GroupDetails { in_flight: 1, timeout: 3_600_000, ..LIVE }),
+    ];
+    let (mut detector, mut findings) = (subscription_detector(), Vec::new());
+    for round in 0..110 {
+        for (stream, group) in streams {
+            let read = |_, group, at| vec![carrying(Details::Read(group), at)];
+            findings.extend(run_on(stream, &mut detector, round..round + 1, group, read));
+        }
+    }
+    let (open, last) = findings.split_at(findings.len() - 1);
+    assert!(has_closed(last), "{last:?}");
+    assert!(open.iter().all(|finding| details(finding).summary.ends_with("also on 2 other streams")), "{open:?}");
 }
