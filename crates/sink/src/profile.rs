@@ -49,6 +49,7 @@ pub struct Profile {
     has_portable_receipts: bool,
     has_exact_rejections: bool,
     has_strict_order: bool,
+    early_batch: Option<usize>,
     series_price: Option<Box<SeriesPrice>>,
 }
 
@@ -91,6 +92,7 @@ impl Profile {
             has_portable_receipts: false,
             has_exact_rejections: false,
             has_strict_order: false,
+            early_batch: None,
             series_price: None,
         }
     }
@@ -348,6 +350,19 @@ impl Profile {
     /// Returns the maximum number of events in a batch.
     pub fn batch(&self) -> usize {
         self.batch
+    }
+
+    /// Sends this many log records or samples without waiting for more. Batches then grow only while the service is slow.
+    #[doc(hidden)]
+    pub fn with_early_batch(mut self, events: usize) -> Self {
+        self.early_batch = Some(events.max(1));
+        self
+    }
+
+    /// Returns the number of waiting events that starts a call at once.
+    #[doc(hidden)]
+    pub fn early_batch(&self) -> usize {
+        self.early_batch.unwrap_or(self.batch).min(self.batch)
     }
 
     /// Returns the approximate maximum size of a batch.

@@ -14,12 +14,13 @@ use tokio::sync::Semaphore;
 
 use crate::OtlpSink;
 use crate::payload::Signal;
+use crate::plan::REQUEST_EVENTS;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
-/// The most events of a call, and their size in memory: about three requests.
-const BATCH: usize = 6_000;
-const BATCH_BYTES: usize = 1_536 * 1024;
+/// The most events of a call, and their size in memory: about eight requests.
+const BATCH: usize = 16_000;
+const BATCH_BYTES: usize = 4 << 20;
 /// The most parallel requests by default, as in the OpenTelemetry Collector.
 const PARALLEL_REQUESTS: u16 = 10;
 /// One call for logs and metrics, so that they stay in order, and one for issues.
@@ -72,6 +73,7 @@ impl OtlpConfig {
             .for_log_service()
             .with_batch(BATCH)
             .with_batch_bytes(BATCH_BYTES)
+            .with_early_batch(REQUEST_EVENTS)
             .with_strict_order()
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(UPDATE_INTERVAL)

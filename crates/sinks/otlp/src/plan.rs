@@ -13,7 +13,7 @@ use tidegate_sink::Delivery;
 use crate::payload::{Signal, service_instance};
 
 /// The most events in a request.
-const REQUEST_EVENTS: usize = 2_000;
+pub(crate) const REQUEST_EVENTS: usize = 2_000;
 /// The least size that an event counts with, so that one limit covers both the number and the size of the events.
 const EVENT_BYTES: usize = 512;
 /// The most bytes of these events in memory. A request then stays below the usual limit of 4 MB.

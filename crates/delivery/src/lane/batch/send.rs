@@ -45,7 +45,7 @@ impl BatchLane {
     }
 
     pub(super) fn has_full_batch(&self) -> bool {
-        self.queue.len() >= self.profile.batch() || self.queue.bytes() >= self.profile.batch_bytes()
+        self.queue.len() >= self.profile.early_batch() || self.queue.bytes() >= self.profile.batch_bytes()
     }
 
     /// Sends a batch of the events that are ready.

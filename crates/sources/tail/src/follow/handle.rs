@@ -31,9 +31,11 @@ impl Handle {
         match self {
             Self::Plain(file) => {
                 let mut file = file;
-                buffer.reserve(length);
                 file.seek(SeekFrom::Start(offset))?;
-                file.take(length as u64).read_to_end(buffer).map(drop)
+                file.take(length as u64).read_to_end(buffer)?;
+                // Each source keeps its buffer, and most reads find only a few lines.
+                buffer.shrink_to(4 * buffer.len().max(4_096));
+                Ok(())
             }
             Self::Compressed(archive) => archive.borrow_mut().read_at(offset, length, buffer),
         }

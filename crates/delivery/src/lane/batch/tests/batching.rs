@@ -158,3 +158,13 @@ fn a_batch_lingers_as_long_as_the_sink_says_unless_the_policy_says_otherwise() {
         assert_eq!(rig.sent().batch.len(), 1);
     }
 }
+
+#[test]
+fn an_early_batch_does_not_linger_and_grows_during_a_slow_call() {
+    let mut rig = Rig::with(Profile::new("archive").with_batch(9).with_early_batch(2), Policy::new());
+    rig.offer_many(2);
+    let sent = rig.sent();
+    rig.offer_many(5);
+    rig.accept(&sent);
+    assert_eq!((sent.batch.len(), rig.sent().batch.len()), (2, 5));
+}
