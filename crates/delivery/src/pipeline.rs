@@ -142,7 +142,7 @@ impl Pipeline {
             for recipient in recipients.iter_mut() {
                 recipient.pass_on(issue, &self.holds, ledger, now);
                 if let Some(rise) = &rise {
-                    recipient.follow_rise(issue, rise, now, &mut effects);
+                    recipient.follow_rise(issue, rise, &self.holds, now, &mut effects);
                 }
                 paths.push(recipient.route(&self.holds, issue, now, &mut effects));
             }

@@ -159,11 +159,20 @@ impl<'a> Recipient<'a> {
     }
 
     /// Ends a mute of the lower severity without a delay, and takes a critical issue out of the digest.
-    pub(super) fn follow_rise(&mut self, issue: &IssueEvent, rise: &Rise, now: DateTime<Utc>, effects: &mut Effects) {
+    pub(super) fn follow_rise(
+        &mut self,
+        issue: &IssueEvent,
+        rise: &Rise,
+        holds: &Holds,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
         if rise.unmuted.contains(self.integration.name()) {
             effects.changes.extend(self.state.releases.forget(issue.episode));
         }
-        let can_page = issue.severity == Severity::Critical && !issue.waits_to_close();
+        let can_page = issue.severity == Severity::Critical
+            && !issue.waits_to_close()
+            && holds.reason(issue, self.integration.name()).is_none();
         if can_page && self.lane.outbox.leave_digest(issue, self.state.groups.lists(&issue.key), now) {
             self.state.groups.move_out(&issue.key, effects);
         }

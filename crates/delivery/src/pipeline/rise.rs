@@ -33,7 +33,7 @@ impl Rise {
             let is_unmuted = is_muted(&lower) && !is_muted(issue) && recipient.escalate_after(&lower).is_some();
             rise.unmuted.extend(is_unmuted.then(|| name.clone()));
             rise.begins_chain |=
-                is_first(issue) && (is_unmuted || !(is_first(&lower) || recipient.has_alert(issue, None, now)));
+                is_first(issue) && (is_unmuted || !is_first(&lower)) && !recipient.has_alert(issue, None, now);
         }
         Some(rise)
     }

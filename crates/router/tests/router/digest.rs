@@ -80,3 +80,15 @@ async fn critical_issues_leave_the_digest_up_to_the_limit() {
     let later = ops.accepted().split_off(11);
     assert_eq!((later.iter().filter(|event| event.starts_with("level")).count(), later.len()), (10, 11), "{later:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn muted_issue_that_becomes_critical_does_not_resolve_the_digest() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(limited(&ops))).await;
+    publish(&router, &world, 0..11, 0.9).await;
+    wait(5).await;
+    crate::paging::mute(&world, &router, tidegate_router::MuteMatcher::new().with_kind("level"), 60).await;
+    publish(&router, &world, 10..11, 0.99).await;
+    skip(400).await;
+    assert!(!crate::alerts::last(&ops).is_closed(), "{:?}", ops.accepted());
+}

@@ -443,3 +443,20 @@ async fn lower_severity_applies_at_once_only_after_its_settings_have_changed() {
         assert_eq!(router.handle.snapshot().await.expect("it runs").issues[0].severity, expected);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn replacing_an_acknowledged_incident_does_not_double_the_wait() {
+    let (world, pager) = (World::new(), slow_pager());
+    let router = run(world.router().with_integration(with_settings("pager", &pager, grouped()))).await;
+    raise(&router, "a", Severity::Critical).await;
+    for node in ["b", "c", "d"] {
+        let given = tidegate_event::Acknowledgement::new("anna", world.now());
+        router.handle.acknowledge(crate::alerts::last(&pager).episode, given).await.expect("an open group");
+        wait(5).await;
+        raise(&router, node, Severity::Critical).await;
+    }
+    let before = pager.accepted().len();
+    raise(&router, "e", Severity::Critical).await;
+    wait(61).await;
+    assert_eq!(pager.accepted().len(), before + 1);
+}

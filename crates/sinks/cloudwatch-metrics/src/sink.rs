@@ -188,14 +188,20 @@ impl Sink for CloudWatchMetrics {
         // Alarms only evaluate recent minutes, by the clock of AWS.
         let now = self.aws().now();
         self.closes.forget_before(minute(now));
-        let (labels, refusals) = (self.settings.config.labels.as_deref(), self.streak.delivery());
-        let mut progress = Progress::new(batch, is_skipped, &self.namespace, labels, &self.closes, now, refusals);
+        let start = |trial: Option<DeliveryId>| {
+            let (labels, refusals) = (self.settings.config.labels.as_deref(), self.streak.delivery());
+            let is_skipped = |one: &Delivery| is_skipped(one) && trial != Some(one.id);
+            Progress::new(batch, is_skipped, &self.namespace, labels, &self.closes, now, refusals)
+        };
+        let mut progress = start(None);
         if progress.is_finished() && batch.iter().any(is_skipped) {
-            match self.send_nothing(client).await {
-                Ok(()) => self.is_in_doubt.store(false, Ordering::Relaxed),
+            if let Err(error) = self.send_nothing(client).await {
                 // Without any failed sample, the lane would not notice the outage.
-                Err(error) => return Ok(vec![Outcome::Failed(error); batch.len()]),
+                return Ok(vec![Outcome::Failed(error); batch.len()]);
             }
+            // CloudWatch can refuse an empty request while writes still fail, so one sample goes first.
+            let trial = batch.iter().find(|one| is_skipped(one) && !self.unconfirmed.contains(one.id));
+            progress = start(trial.map(|one| one.id));
         }
         let mut accepted = Vec::new();
         let mut running = FuturesUnordered::new();

@@ -513,10 +513,10 @@ fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
     if rises.is_empty() {
         return Vec::new();
     }
-    // A mute names its integration, and a failure shortens the escalation only for the issues that it selects.
+    // A mute names its integration, and a failure or another mute moves only the steps that select the issue.
     let plain = run.schedule.steps.iter().take(end / 2).map(|step| match step {
         Step::Rename => Step::Crash,
-        Step::Outage(..) | Step::Extra(Extra::Reject(..)) => Step::Wait,
+        Step::Outage(..) | Step::Mute(..) | Step::Extra(Extra::Reject(..)) => Step::Wait,
         step => *step,
     });
     let schedule = Schedule { steps: plain.collect(), ..run.schedule.clone() };
@@ -524,6 +524,13 @@ fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
         .map(|way| driver::trace(&Schedule { quiet_hours: Some(way), ..schedule.clone() }));
     let mut cases = Vec::new();
     for (at, id, _) in rises {
+        // A further step shortens `group_wait`, so a click may find a message in only one of the runs.
+        let [one, other] = traces
+            .each_ref()
+            .map(|trace| Run { schedule: &schedule, trace }.issue(id, at - 1).map(|open| open.is_acknowledged));
+        if one != other {
+            continue;
+        }
         for (destination, _) in steps(run) {
             let is_page = |it: &&Request| it.destination == destination && it.listed.get(id) > Some(&Severity::Warning);
             let [muted, filtered] =
