@@ -202,7 +202,7 @@ impl Progress {
         match self.last.as_deref() {
             // Until now, each delivery may have been progress.
             None if self.deliveries <= checkpoint_after => {
-                self.waiting_since = self.waiting_since.max(self.delivered_at)
+                self.waiting_since = self.waiting_since.max(self.delivered_at);
             }
             None => {}
             Some(last) if details.is_reloaded_since(&last.details) => {
