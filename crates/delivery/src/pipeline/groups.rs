@@ -51,6 +51,11 @@ impl Groups {
     pub(super) fn assign(&mut self, integration: &Integration, ledger: &Ledger) {
         self.by_identity.clear();
         for (id, group) in &mut self.all {
+            // A member that has returned outside the digest does not set its times.
+            if !group.has_timing && group_text::is_digest(&group.key) {
+                let timing = |member| Some(integration.select(ledger.find(member)?).ok()?.timing);
+                group.timing = group.listings.keys().find_map(timing).unwrap_or(group.timing);
+            }
             group.reset_times();
             self.marked.insert(id);
             group.identity = if group_text::is_digest(&group.key) {

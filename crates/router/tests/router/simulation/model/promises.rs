@@ -84,9 +84,10 @@ fn new_members_page_if_the_severity_falls_again_during_an_outage() {
 
 #[test]
 fn digest_keeps_its_times_if_a_restart_finds_only_ended_members() {
-    let schedule = &Schedule::with_backlogs(934);
-    let cases = only_news_rings(&Run { schedule, trace: &driver::trace(schedule) });
-    assert!(cases.iter().all(|case| case.is_kept), "{cases:?}");
+    for schedule in &[934, 8_006].map(Schedule::with_backlogs) {
+        let cases = only_news_rings(&Run { schedule, trace: &driver::trace(schedule) });
+        assert!(cases.iter().all(|case| case.is_kept), "{cases:?}");
+    }
 }
 
 impl Request {
