@@ -47,7 +47,9 @@ impl Outbox {
         };
         self.storm.expire(now);
         let least = rank(issue.severity);
-        let waiting = self.entries.iter().filter(|(_, entry)| is_new(entry) && !entry.is_held && entry.rank() >= least);
+        // An issue in its `group_wait` does not count yet.
+        let is_due = |entry: &Entry| !entry.is_held && entry.due(now) <= Some(now);
+        let waiting = self.entries.iter().filter(|(_, entry)| is_new(entry) && is_due(entry) && entry.rank() >= least);
         if self.policy.new_issues_per_minute.is_some_and(|limit| self.storm.count(least) + waiting.count() >= limit) {
             return false;
         }

@@ -90,6 +90,14 @@ fn digest_keeps_its_times_if_a_restart_finds_only_ended_members() {
     }
 }
 
+#[test]
+fn issue_in_its_group_wait_keeps_no_critical_one_in_the_digest() {
+    for schedule in &[8_922, 13_579, 15_496, 17_354].map(Schedule::with_backlogs) {
+        let cases = critical_issue_leaves_the_digest(&Run { schedule, trace: &driver::trace(schedule) });
+        assert!(!cases.is_empty() && cases.iter().all(|case| case.is_kept), "{cases:?}");
+    }
+}
+
 impl Request {
     fn describe(&self) -> String {
         let action = self.message.as_ref().map(|message| (message.action, message.is_acknowledged));
