@@ -66,7 +66,9 @@ impl Services {
 
 fn serve() -> (Cluster, Nodes) {
     let clock = ManualClock::starting_at(SystemClock::new().now());
-    let cluster = Cluster::builder().with_clock(clock).with_credentials("tidegate", PASSWORD).build();
+    // By default, a starting node hangs for a moment. A poll that happens to hit it adds a line to the agent's log.
+    let builder = Cluster::builder().with_boot(Duration::from_secs(5), Duration::ZERO);
+    let cluster = builder.with_clock(clock).with_credentials("tidegate", PASSWORD).build();
     let nodes = cluster.serve_tls().expect("free ports");
     (cluster, nodes)
 }

@@ -67,6 +67,8 @@ impl Transcript {
         let mut lines: Vec<String> = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
         // The agent polls in parallel, so its log lines have no fixed order.
         lines.chunk_by_mut(|one, next| one.starts_with("…Z") && next.starts_with("…Z")).for_each(<[String]>::sort);
+        // It logs each new cause, so an interrupted request adds a line before the refused ones.
+        lines.dedup_by(|one, other| one == other && one.contains("measurements are missing"));
         lines
     }
 }
