@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Reading, Sample};
 
 pub use self::checkpoints::Checkpoints;
+pub(crate) use self::checkpoints::explained_by_parking;
 pub(crate) use self::details::LogPosition;
 pub use self::details::{Details, Exposure, GroupDetails, Unlinked};
 pub use self::projection::ProjectionReading;

@@ -25,7 +25,7 @@ pub use subsystem::PART as SUBSYSTEM_PART;
 
 mod backlog;
 mod consumer;
-mod counts;
+mod parking;
 mod problem;
 mod progress;
 mod projection;
@@ -188,11 +188,11 @@ impl Stalled {
         let verdict = self.consumers.update(&resource, sample.at.timestamp_millis(), |consumer, times| {
             // The list of the other streams can change in each round.
             consumer.state.must_report |= is_in_incident;
-            let verdict = consumer.advance(times).then(|| consumer.finish_round(kind, open_after, times.at));
-            if verdict.is_some()
-                && let Some(has_stopped) = consumer.state.has_stopped
-            {
-                left = self.services.update(&resource, has_stopped, consumer.state.is_inconclusive);
+            let (verdict, activity) =
+                consumer.advance(times).then(|| consumer.finish_round(kind, open_after, times.at)).unzip();
+            if let Some(activity) = activity.flatten() {
+                left = self.services.update(&resource, activity);
+                consumer.state.has_stopped = Some(self.services.contains(&resource));
             }
             consumer.state.add(sample);
             verdict

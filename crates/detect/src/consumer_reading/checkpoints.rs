@@ -41,8 +41,12 @@ impl Checkpoints {
             return false;
         }
         let (deliveries, parked) = (std::mem::take(&mut self.deliveries), std::mem::take(&mut self.parked));
-        let unacknowledged =
-            if parked > 0.0 { self.attempts() * (parked + now.in_flight.unwrap_or_default()) } else { 0.0 };
-        deliveries > unacknowledged || now.delivered.is_none()
+        deliveries > explained_by_parking(parked, now.in_flight.unwrap_or_default(), self.attempts())
+            || now.delivered.is_none()
     }
+}
+
+/// Returns the most deliveries that a group can have made without an acknowledgement, while it has parked messages.
+pub(crate) fn explained_by_parking(parked: f64, in_flight: f64, attempts: f64) -> f64 {
+    if parked > 0.0 { attempts * (parked + in_flight) } else { 0.0 }
 }

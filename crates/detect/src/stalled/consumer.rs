@@ -6,6 +6,7 @@ use tidegate_event::{IssueEvent, Name, Reading, Sample, Severity, figure};
 
 use super::projection::Projection;
 use super::round::Samples;
+use super::services::Activity;
 use super::subscription::Subscription;
 use crate::consumer_reading::ConsumerReading;
 use crate::remedy::Target;
@@ -33,9 +34,6 @@ pub(super) struct Consumer {
     /// Whether the consumer of a subscription has stopped; `None` before the first round, and for a projection.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) has_stopped: Option<bool>,
-    /// Whether that consumer could not show its recovery now.
-    #[serde(skip)]
-    pub(super) is_inconclusive: bool,
 }
 
 /// The kinds of consumers.
@@ -124,27 +122,26 @@ impl Consumer {
 
 impl Tracked<Consumer> {
     /// Judges the last round and begins the one at `next`. A round is complete when the next one begins, because its
-    /// metrics arrive in any order.
-    pub(super) fn finish_round(&mut self, kind: Kind, open_after: i64, next: i64) -> StallChange {
+    /// metrics arrive in any order. Only a subscription has an activity.
+    pub(super) fn finish_round(&mut self, kind: Kind, open_after: i64, next: i64) -> (StallChange, Option<Activity>) {
         let was_unknown = self.clear_unknown();
         self.state.must_report |= was_unknown;
-        let verdict = if self.state.has_round { self.judge(kind, open_after) } else { StallChange::Same };
+        let verdict = if self.state.has_round { self.judge(kind, open_after) } else { (StallChange::Same, None) };
         self.state.has_round = true;
         self.state.round.advance(next);
         verdict
     }
 
-    fn judge(&mut self, kind: Kind, open_after: i64) -> StallChange {
+    fn judge(&mut self, kind: Kind, open_after: i64) -> (StallChange, Option<Activity>) {
         let began_at = self.began_at();
-        let Consumer { round, must_report, projection, subscription, pending, has_stopped, is_inconclusive, .. } =
-            &mut self.state;
+        let Consumer { round, must_report, projection, subscription, pending, .. } = &mut self.state;
         let mut is_new = std::mem::take(must_report) || round.has_changed();
-        let verdict = match kind {
+        let (verdict, activity) = match kind {
             Kind::Projection => {
                 let round = round.complete(ConsumerReading::projection);
                 let verdict = projection.judge(&round, began_at, open_after);
                 *pending = projection.pending(&round).map(|problem| (problem, Severity::Warning));
-                verdict
+                (verdict, None)
             }
             Kind::Subscription => {
                 let round = round.complete(ConsumerReading::subscription);
@@ -152,18 +149,16 @@ impl Tracked<Consumer> {
                 let verdict = subscription.judge(&round, began_at, open_after);
                 is_new |= subscription.problem != former;
                 *pending = subscription.pending(&round, open_after).map(|problem| (problem, Severity::Error));
-                *is_inconclusive = subscription.progress.is_inconclusive(&round);
-                *has_stopped = Some(subscription.has_stopped(&round, open_after));
-                verdict
+                (verdict, Some(subscription.activity(&round, open_after)))
             }
         };
         match &verdict {
             StallChange::Met(stall) if began_at.is_none() => self.open(stall.since),
-            StallChange::Met(_) if !is_new => return StallChange::Same,
+            StallChange::Met(_) if !is_new => return (StallChange::Same, activity),
             StallChange::Settling(_) => self.state.must_report = true,
             StallChange::Recovered(_) => self.close(),
             StallChange::Met(_) | StallChange::Same => {}
         }
-        verdict
+        (verdict, activity)
     }
 }

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::counts::Counts;
+use super::parking::{Counts, Parking};
 use super::round::SubscriptionRound;
 use crate::consumer_reading::{Checkpoints, Details, GroupDetails, MIN_CHECKPOINT};
 
@@ -31,12 +31,7 @@ pub(super) struct Progress {
     deliveries: f64,
     delivered_at: Option<i64>,
     checkpoints: Checkpoints,
-    /// The counts at the last progress or reload.
-    first: Option<Counts>,
-    /// When the first and the last message since the last progress were parked.
-    parked_at: Option<[i64; 2]>,
-    /// The parked count when it last had unfinished messages. It outlasts missing data.
-    parked_with_work: Option<f64>,
+    parking: Parking,
     /// Whether the source reads the details. Otherwise the metrics decide.
     has_details: bool,
     /// Boxed, because most groups have neither unfinished nor parked messages.
@@ -67,13 +62,14 @@ pub(super) struct Step {
 
 impl Progress {
     pub(super) fn reset(&mut self) {
-        *self = Self { has_details: self.has_details, parked_with_work: self.parked_with_work, ..Self::default() };
+        self.parking.restart(None);
+        *self = Self { has_details: self.has_details, parking: std::mem::take(&mut self.parking), ..Self::default() };
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
         let last = self.last.as_mut().map(|last| &mut last.at);
         let times = [self.waiting_since.as_mut(), self.busy_since.as_mut(), self.delivered_at.as_mut(), last];
-        for time in times.into_iter().flatten().chain(self.parked_at.iter_mut().flatten()) {
+        for time in times.into_iter().flatten().chain(self.parking.times.iter_mut().flatten()) {
             *time += pause;
         }
         self.skipped += pause.max(0);
@@ -88,14 +84,16 @@ impl Progress {
         }
         let (mut has_finished, mut is_drained) = (self.metrics_show_progress(round, has_checkpoint), false);
         if has_finished {
-            (self.last, self.first, self.parked_at) = (None, None, None);
+            self.last = None;
+            self.parking.restart(None);
         }
         match &round.details {
             Some(Details::Read(details)) => {
                 has_finished |= self.compare(details, round);
                 is_drained = details.is_drained();
-                self.parked_with_work =
-                    (details.unfinished() > 0).then_some(details.parked as f64).or(self.parked_with_work);
+                if details.unfinished() > 0 {
+                    self.parking.count_with_work = Some(details.parked as f64);
+                }
             }
             Some(Details::Unread | Details::Missed) => self.has_details = true,
             Some(Details::Failed) => (self.has_details, self.last) = (false, None),
@@ -124,15 +122,19 @@ impl Progress {
 
     /// Returns whether a healthy consumer could show no progress now: it has no message, or a job within its timeout.
     pub(super) fn is_inconclusive(&self, round: &SubscriptionRound) -> bool {
-        match self.waiting_since {
-            Some(since) => self.details().is_some_and(|details| is_long_job(details, round.at - since)),
-            None => self.parked_at.is_some_and(|[_, last]| round.at - last > 2 * COMPARE_AFTER.1),
-        }
+        let job = self.waiting_since.zip(self.details());
+        job.is_some_and(|(since, details)| is_long_job(details, round.at - since))
+            || self.idle_for(round) > Some(2 * COMPARE_AFTER.1)
+    }
+
+    /// Returns the time since it has parked its last message, if it has had none since.
+    pub(super) fn idle_for(&self, round: &SubscriptionRound) -> Option<i64> {
+        self.parking.times.filter(|_| self.waiting_since.is_none()).map(|[_, last]| round.at - last)
     }
 
     /// Returns whether a drained group may have parked its last messages.
     pub(super) fn may_have_parked(&self) -> bool {
-        self.details().is_some_and(|last| last.parked > 0 && self.parked_with_work != Some(last.parked as f64))
+        self.details().is_some_and(|last| last.parked > 0 && self.parking.count_with_work != Some(last.parked as f64))
     }
 
     /// Returns the time of the last delivery that has led to no progress.
@@ -142,7 +144,7 @@ impl Progress {
 
     /// Returns whether it has parked a message since its last progress.
     pub(super) fn has_parked(&self) -> bool {
-        self.parked_at.is_some()
+        self.parking.times.is_some()
     }
 
     /// Returns the last details, unless they had neither work nor parked messages.
@@ -160,19 +162,12 @@ impl Progress {
         if let Some(last) = &mut self.last {
             last.age = last.age.saturating_add(1);
         }
-        if round.known.in_flight > Some(0.0) || round.known.has_abandoned_backlog() {
-            self.parked_with_work = self.parked_with_work.or(round.known.parked);
-        }
         // Old details of a drained group show less than the metrics.
         self.last.take_if(|last| last.details.is_drained() && last.age > 2 * COMPARE_AFTER.0);
         if self.last.is_none() && (round.has_restarted() || !self.has_parked()) {
-            (self.first, self.parked_at) = (Counts::of_metrics(&round.known).filter(|_| !round.has_restarted()), None);
+            self.parking.restart(Counts::of_metrics(&round.known).filter(|_| !round.has_restarted()));
         }
-        // The details may have shown the same message a round earlier.
-        if round.has_risen(|it| it.parked) && self.first.is_some_and(|first| round.current.parked > Some(first.parked))
-        {
-            self.parked_at.get_or_insert([round.at; 2])[1] = round.at;
-        }
+        self.parking.add(round);
     }
 
     /// Returns whether the metrics show an acknowledgement. While messages are parked, current details decide instead.
@@ -186,7 +181,7 @@ impl Progress {
     }
 
     fn acknowledges(&self, now: Counts) -> bool {
-        self.first.is_some_and(|first| now.acknowledges_since(first, self.checkpoints.attempts()))
+        self.parking.first.is_some_and(|first| now.acknowledges_since(first, self.checkpoints.attempts()))
     }
 
     /// Adds details. Returns whether they show that a message has finished.
@@ -194,7 +189,7 @@ impl Progress {
         self.has_details = true;
         self.checkpoints.configure(details);
         let (now, at) = (Counts::of_details(details), round.at);
-        let first = *self.first.get_or_insert(now);
+        let first = *self.parking.first.get_or_insert(now);
         let acknowledges = self.acknowledges(now);
         let checkpoint_after = details.min_checkpoint.saturating_add(details.in_flight) as f64;
         let mut has_finished = details.is_drained() && acknowledges;
@@ -206,7 +201,7 @@ impl Progress {
             }
             None => {}
             Some(last) if details.is_reloaded_since(&last.details) => {
-                (has_finished, self.first) = (false, Some(now));
+                (has_finished, self.parking.first) = (false, Some(now));
             }
             Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
                 let before = &last.details;
@@ -221,7 +216,7 @@ impl Progress {
             Some(_) => return false,
         }
         if has_finished {
-            (self.first, self.parked_at) = (Some(now), None);
+            self.parking.restart(Some(now));
         }
         let is_needed = !details.is_drained() || details.parked > 0;
         self.last = is_needed.then(|| Box::new(Last { details: *details, at, age: 0, is_overdue }));
@@ -267,8 +262,8 @@ impl Progress {
 
     /// Returns since when it has parked each message, if it has gone on doing so for `delay`.
     fn parks_since(&self, delay: i64) -> Option<i64> {
-        let ([since, until], last) = (self.parked_at?, self.current()?);
-        let parked = last.details.parked as f64 - self.first?.parked;
+        let ([since, until], last) = (self.parking.times?, self.current()?);
+        let parked = last.details.parked as f64 - self.parking.first?.parked;
         (last.details.is_drained() && last.at >= until && parked >= MIN_PARKED && until - since >= delay)
             .then_some(since)
     }

@@ -25,6 +25,17 @@ pub(super) struct Services {
     kept: BTreeMap<Resource, (OpenIssue, &'static str)>,
 }
 
+/// The state of the consumer of a subscription in one round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Activity {
+    Working,
+    Stopped,
+    /// It has shown no progress, but a healthy consumer could not either.
+    Inconclusive,
+    /// It has parked its last message too long ago to be part of a new incident.
+    Dormant,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Member {
     /// It has no issue yet, and no other issue lists it.
@@ -59,21 +70,29 @@ impl Member {
 
 impl Services {
     /// Records the result of a round. Returns the issue of a stream that leaves its incident.
-    pub(super) fn update(
-        &mut self,
-        subscription: &Resource,
-        has_stopped: bool,
-        is_inconclusive: bool,
-    ) -> Option<OpenIssue> {
+    pub(super) fn update(&mut self, subscription: &Resource, activity: Activity) -> Option<OpenIssue> {
+        let has_stopped = match activity {
+            Activity::Working => false,
+            Activity::Dormant => self.is_in_incident(subscription),
+            Activity::Stopped | Activity::Inconclusive => true,
+        };
         if has_stopped {
             let member = self.members.entry(subscription.clone()).or_insert(Member::Pending);
             if let Member::Listed(incident) | Member::Inconclusive(incident) = member.clone() {
-                *member = if is_inconclusive { Member::Inconclusive(incident) } else { Member::Listed(incident) };
+                *member = if activity == Activity::Stopped {
+                    Member::Listed(incident)
+                } else {
+                    Member::Inconclusive(incident)
+                };
             }
             return None;
         }
         let Member::Open(issue) = self.members.remove(subscription)? else { return None };
         Some(issue)
+    }
+
+    pub(super) fn contains(&self, subscription: &Resource) -> bool {
+        self.members.contains_key(subscription)
     }
 
     pub(super) fn is_in_incident(&self, subscription: &Resource) -> bool {
@@ -163,8 +182,8 @@ impl Services {
             severity: details.severity,
             remedy: details.remedy.clone(),
         });
-        let others = self.group(own)?.filter(|(other, member)| member.incident() == Some(&incident) && *other != own);
-        describe(details, &others.map(|(other, _)| other).collect::<Vec<_>>());
+        let others = self.members_of(own, &incident).map(|(other, _)| other).filter(|other| *other != own);
+        describe(details, &others.collect::<Vec<_>>());
         finding.key = with_incident(finding.key.clone(), incident);
         Some(())
     }

@@ -8,6 +8,7 @@ use super::consumer::{PENDING_AFTER, StallChange};
 use super::problem::{BACKLOG, Problem, UNLINKED};
 use super::progress::{Progress, Step};
 use super::round::SubscriptionRound;
+use super::services::Activity;
 use crate::consumer_reading::MIN_CHECKPOINT;
 
 /// After this time without progress, a connected consumer is a pending issue. Until then, it may work on a message.
@@ -92,8 +93,20 @@ impl Subscription {
         }
     }
 
-    /// Returns whether its consumer has stopped, also before the issue opens.
-    pub(super) fn has_stopped(&self, round: &SubscriptionRound, open_after: i64) -> bool {
+    /// Returns the state of its consumer, also before the issue opens.
+    pub(super) fn activity(&self, round: &SubscriptionRound, open_after: i64) -> Activity {
+        if !self.has_stopped(round, open_after) {
+            Activity::Working
+        } else if self.problem.is_none() && self.progress.idle_for(round) > Some(open_after.saturating_mul(2)) {
+            Activity::Dormant
+        } else if self.progress.is_inconclusive(round) {
+            Activity::Inconclusive
+        } else {
+            Activity::Stopped
+        }
+    }
+
+    fn has_stopped(&self, round: &SubscriptionRound, open_after: i64) -> bool {
         let delay = if round.current.is_abandoned() { 0 } else { CONNECTED_PENDING_AFTER.min(open_after / 4) };
         let found = || Some(self.find_problem(round, delay, open_after)?.0);
         // The details of a large service cannot all be read before its first issue opens.

@@ -6,6 +6,9 @@ use tidegate_event::internal::saved;
 use super::*;
 use crate::consumer_reading::GroupDetails;
 
+/// The state of a group in each round.
+type Script = fn(u64) -> GroupDetails;
+
 const LIVE: GroupDetails = GroupDetails {
     leader_since: 0,
     is_live: true,
@@ -85,7 +88,6 @@ fn has_closed(findings: &[Finding]) -> bool {
 
 #[test]
 fn consumer_that_finishes_nothing_opens_after_ten_minutes() {
-    type Script = fn(u64) -> GroupDetails;
     let cases: [(&str, Script, &str); 6] = [
         ("its handler throws", throwing, "does not acknowledge messages"),
         (
@@ -122,7 +124,6 @@ fn consumer_that_finishes_nothing_opens_after_ten_minutes() {
 
 #[test]
 fn healthy_groups_are_quiet() {
-    type Script = fn(u64) -> GroupDetails;
     let cases: [(&str, Script); 6] = [
         ("a replay", |round| GroupDetails { retries: 900 - round, in_flight: 10, delivered: 100 + round, ..LIVE }),
         ("an expired backlog", |_| GroupDetails { last_event: Some(900), ..LIVE }),
@@ -251,7 +252,6 @@ fn group_that_parks_each_message_is_stalled_until_it_acknowledges_one() {
 
 #[test]
 fn some_bad_messages_are_no_stall() {
-    type Script = fn(u64) -> GroupDetails;
     let cases: [(&str, Script); 4] = [
         ("one batch", |round| drained(0, round.min(4) * 50, 11)),
         ("two messages", |round| drained(0, round / 100, 11)),
@@ -282,21 +282,31 @@ fn consumer_that_finishes_during_missing_data_closes_the_issue_despite_old_parke
     assert!(has_closed(&run(&mut detector, 60..63, |_| GroupDetails { parked: 5, ..LIVE })));
 }
 
+/// Observes the streams of one service.
+fn run_service(detector: &mut Stalled, rounds: std::ops::Range<u32>, streams: &[(&str, Script)]) -> Vec<Finding> {
+    let read = |_, group, at| vec![carrying(Details::Read(group), at)];
+    let turns = rounds.flat_map(|round| streams.iter().map(move |stream| (round, stream)));
+    turns.flat_map(|(round, (stream, group))| run_on(stream, detector, round..round + 1, group, read)).collect()
+}
+
+#[test]
+fn message_that_was_parked_long_ago_adds_no_stream_to_an_alert() {
+    let streams: [(&str, Script); 2] = [
+        ("busy", |round| drained(round.min(200), round.saturating_sub(200), 11)),
+        ("quiet", |round| drained(0, round.min(1), 11)),
+    ];
+    let findings = run_service(&mut subscription_detector(), 0..250, &streams);
+    assert!(!findings.is_empty() && findings.iter().all(|finding| !cause(finding).contains("quiet")), "{findings:?}");
+}
+
 #[test]
 fn quiet_streams_stay_in_the_alert_of_their_service_but_do_not_keep_it_open() {
-    type Script = fn(u64) -> GroupDetails;
     let streams: [(&str, Script); 3] = [
         ("busy", |round| drained(round.saturating_sub(100), round.min(100), 11)),
         ("quiet", |round| drained(0, round.min(1), 11)),
         ("jobs", |_| GroupDetails { in_flight: 1, timeout: 3_600_000, ..LIVE }),
     ];
-    let (mut detector, mut findings) = (subscription_detector(), Vec::new());
-    for round in 0..110 {
-        for (stream, group) in streams {
-            let read = |_, group, at| vec![carrying(Details::Read(group), at)];
-            findings.extend(run_on(stream, &mut detector, round..round + 1, group, read));
-        }
-    }
+    let findings = run_service(&mut subscription_detector(), 0..110, &streams);
     let (open, last) = findings.split_at(findings.len() - 1);
     assert!(has_closed(last), "{last:?}");
     assert!(open.iter().all(|finding| details(finding).summary.ends_with("also on 2 other streams")), "{open:?}");

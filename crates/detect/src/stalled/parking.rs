@@ -2,7 +2,20 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::consumer_reading::{GroupDetails, SubscriptionReading};
+use super::round::SubscriptionRound;
+use crate::consumer_reading::{GroupDetails, SubscriptionReading, explained_by_parking};
+
+/// The messages that a group has parked since its last progress.
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Parking {
+    /// The counts at the last progress or reload.
+    pub(super) first: Option<Counts>,
+    /// When the first and the last message were parked, in milliseconds.
+    pub(super) times: Option<[i64; 2]>,
+    /// The parked count when the group last had unfinished messages. It outlasts missing data.
+    pub(super) count_with_work: Option<f64>,
+}
 
 /// The counts of a group at one moment, from its metrics or its details.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -10,6 +23,25 @@ pub(super) struct Counts {
     pub(super) delivered: f64,
     pub(super) in_flight: f64,
     pub(super) parked: f64,
+}
+
+impl Parking {
+    /// Counts again from `first`.
+    pub(super) fn restart(&mut self, first: Option<Counts>) {
+        (self.first, self.times) = (first, None);
+    }
+
+    /// Adds the metrics of a round.
+    pub(super) fn add(&mut self, round: &SubscriptionRound) {
+        if round.known.in_flight > Some(0.0) || round.known.has_abandoned_backlog() {
+            self.count_with_work = self.count_with_work.or(round.known.parked);
+        }
+        // The details may have shown the same message a round earlier.
+        if round.has_risen(|it| it.parked) && self.first.is_some_and(|first| round.current.parked > Some(first.parked))
+        {
+            self.times.get_or_insert([round.at; 2])[1] = round.at;
+        }
+    }
 }
 
 impl Counts {
@@ -31,6 +63,6 @@ impl Counts {
         let (ended, parked) = (self.ended_since(first), self.parked - first.parked);
         // With too few deliveries for all retries, the consumer parks the messages itself.
         let attempts = if ended < attempts * (parked - first.in_flight) { 1.0 } else { attempts };
-        ended > if parked > 0.0 { attempts * (parked + self.in_flight) } else { 0.0 }
+        ended > explained_by_parking(parked, self.in_flight, attempts)
     }
 }
