@@ -50,7 +50,8 @@ impl Outbox {
         // An issue in its `group_wait` does not count yet.
         let is_due = |entry: &Entry| !entry.is_held && entry.due(now) <= Some(now);
         let waiting = self.entries.iter().filter(|(_, entry)| is_new(entry) && is_due(entry) && entry.rank() >= least);
-        if self.policy.new_issues_per_minute.is_some_and(|limit| self.storm.count(least) + waiting.count() >= limit) {
+        let room = self.policy.new_issues_per_minute.map(|limit| limit.saturating_sub(self.storm.count(least)));
+        if room.is_some_and(|room| waiting.take(room).count() == room) {
             return false;
         }
         self.storm.digest.remove(&issue.episode);

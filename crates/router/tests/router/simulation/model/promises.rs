@@ -2,14 +2,14 @@
 //!
 //! They do not know the rules of the pipeline. Each looks for the situations in which its promise clearly applies.
 
+mod urgency;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use tidegate_event::Severity;
 use tidegate_harness::extent::runs_all;
-use tidegate_router::ISSUE_DIGEST;
 
-use super::schedule::{Extra, GroupBy, QuietHours, Route, Schedule, Service, Step, issue};
+use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
 use super::{Action, Message, driver, first_failing_seed, lines, minimise};
 
@@ -44,9 +44,9 @@ const CHECKS: [(&str, Check); 20] = [
     ("9: only news rings", only_news_rings),
     ("10: good news never pages", good_news_never_pages),
     ("10: a recovery keeps the acknowledgement of a pager", recovery_keeps_the_acknowledgement),
-    ("12: a critical alert does not wait behind lower ones", critical_alert_does_not_wait),
-    ("12: a critical issue leaves the digest", critical_issue_leaves_the_digest),
-    ("12: a mute of warnings delays no higher severity", mute_of_warnings_delays_nothing),
+    ("12: a critical alert does not wait behind lower ones", urgency::critical_alert_does_not_wait),
+    ("12: a critical issue leaves the digest", urgency::critical_issue_leaves_the_digest),
+    ("12: a mute of warnings delays no higher severity", urgency::mute_of_warnings_delays_nothing),
 ];
 
 /// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
@@ -87,14 +87,6 @@ fn digest_keeps_its_times_if_a_restart_finds_only_ended_members() {
     for schedule in &[934, 8_006].map(Schedule::with_backlogs) {
         let cases = only_news_rings(&Run { schedule, trace: &driver::trace(schedule) });
         assert!(cases.iter().all(|case| case.is_kept), "{cases:?}");
-    }
-}
-
-#[test]
-fn issue_in_its_group_wait_keeps_no_critical_one_in_the_digest() {
-    for schedule in &[8_922, 13_579, 15_496, 17_354].map(Schedule::with_backlogs) {
-        let cases = critical_issue_leaves_the_digest(&Run { schedule, trace: &driver::trace(schedule) });
-        assert!(!cases.is_empty() && cases.iter().all(|case| case.is_kept), "{cases:?}");
     }
 }
 
@@ -444,110 +436,6 @@ fn recovery_keeps_the_acknowledgement(run: &Run<'_>) -> Vec<Case> {
         was_acknowledged.then_some(case(is_acknowledged(request)?, request.moment, request.destination, ""))
     };
     run.trace.requests.iter().enumerate().filter_map(check).collect()
-}
-
-/// A minute ends in the next round. Only another critical issue of the same round can take the place of its own alert.
-fn critical_alert_does_not_wait(run: &Run<'_>) -> Vec<Case> {
-    let mut cases = Vec::new();
-    for (at, id, _) in
-        run.issues().filter(|(at, id, open)| open.severity == Severity::Critical && run.start(id, *at) == *at)
-    {
-        let route = run.schedule.route(issue(id));
-        let follows_route = issue(id).severity.is_some() || run.schedule.groups_own_issues;
-        let must_wait = route.group_interval.is_some() || (follows_route && route.group_wait.is_some());
-        if must_wait || !run.works(0, 0..=at + 1) || !run.is_steady(id, at..=at + 1) {
-            continue;
-        }
-        let is_new_alert = |request: &&Request| {
-            request.message.as_ref().is_some_and(|message| message.action == Action::Open)
-                && **request.key.kind() != *ISSUE_DIGEST
-                && request.listed.values().any(|severity| *severity == Severity::Critical)
-        };
-        let new_alerts = || run.accepted(0, at - 1..=at).filter(is_new_alert);
-        let is_grouped = follows_route && route.group_by != GroupBy::NoGroups;
-        if !is_grouped && new_alerts().all(|request| request.listed.contains_key(id)) {
-            cases.push(case(new_alerts().next().is_some(), at, 0, id));
-        } else if run.schedule.is_default_interval {
-            let rings = |request: &Request| request.rings() && request.listed.contains_key(id);
-            let end = at + replacement_wait(run, id, at);
-            if run.works(0, 0..=end) && run.is_steady(id, at..=end) {
-                cases.push(case(run.accepted(0, at..=end).any(rings), at, 0, id));
-            }
-        }
-    }
-    cases
-}
-
-/// Returns the longest wait of a new critical member. At a pager, that exceeds a round if the incident still lists it, or
-/// after three replacements.
-fn replacement_wait(run: &Run<'_>, id: &str, at: Moment) -> Moment {
-    let is_replacement = |request: &&Request| request.message.as_ref().is_some_and(|it| it.action == Action::NewMember);
-    let is_listed =
-        run.last_of_alert(0, id, at - 1).is_some_and(|last| last.listed.get(id) == Some(&Severity::Critical));
-    let is_slow = run.schedule.destinations[0].service == Service::Pager
-        && (is_listed || run.accepted(0, 0..=at).filter(is_replacement).count() >= 3);
-    if is_slow { moments(run.schedule.update_interval).max(1) } else { 1 }
-}
-
-/// The limit is one new issue in a round, so only another critical one can keep it in the digest.
-fn critical_issue_leaves_the_digest(run: &Run<'_>) -> Vec<Case> {
-    let mut cases = Vec::new();
-    let is_digest = |request: &Request| **request.key.kind() == *ISSUE_DIGEST;
-    for (at, id, open) in run.issues().filter(|(at, _, open)| *at > 0 && open.severity == Severity::Critical) {
-        let has_risen = run.issue(id, at - 1).is_some_and(|before| before.severity < open.severity);
-        for (destination, _) in steps(run).filter(|_| has_risen && run.is_steady(id, at..=at)) {
-            if run.showing(destination, id, at - 1).is_some_and(is_digest) && run.works(destination, 0..=at) {
-                let is_own_page = |request: &Request| {
-                    request.message.as_ref().is_some_and(|message| message.action == Action::Open)
-                        && !is_digest(request)
-                        && request.listed.values().any(|severity| *severity == Severity::Critical)
-                };
-                cases.push(case(run.accepted(destination, at - 1..=at).any(is_own_page), at, destination, id));
-            }
-        }
-    }
-    cases
-}
-
-/// Runs the schedule with a mute of warnings, and with `min_severity`. An issue that rises must arrive in the same rounds.
-fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
-    let severity = |id, at: Moment| run.issue(id, at).map(|open| open.severity);
-    // The two treat an issue differently after it has fallen or closed.
-    let falls = |at: &Moment| ["own-b", "own-c", "own-d"].iter().any(|id| severity(id, *at) < severity(id, at - 1));
-    let end = (1..run.trace.moments.len()).find(falls).unwrap_or(run.trace.moments.len());
-    let rises = run.issues().filter(|(at, id, open)| {
-        (1..end).contains(at) && severity(id, at - 1) == Some(Severity::Warning) && open.severity > Severity::Warning
-    });
-    let rises: Vec<_> = rises.collect();
-    if rises.is_empty() {
-        return Vec::new();
-    }
-    // A mute names its integration, and a failure or another mute moves only the steps that select the issue.
-    let plain = run.schedule.steps.iter().take(end / 2).map(|step| match step {
-        Step::Rename => Step::Crash,
-        Step::Outage(..) | Step::Mute(..) | Step::Extra(Extra::Reject(..)) => Step::Wait,
-        step => *step,
-    });
-    let schedule = Schedule { steps: plain.collect(), ..run.schedule.clone() };
-    let traces = [QuietHours::Mute, QuietHours::MinSeverity]
-        .map(|way| driver::trace(&Schedule { quiet_hours: Some(way), ..schedule.clone() }));
-    let mut cases = Vec::new();
-    for (at, id, _) in rises {
-        // A further step shortens `group_wait`, so a click may find a message in only one of the runs.
-        let [one, other] = traces
-            .each_ref()
-            .map(|trace| Run { schedule: &schedule, trace }.issue(id, at - 1).map(|open| open.is_acknowledged));
-        if one != other {
-            continue;
-        }
-        for (destination, _) in steps(run) {
-            let is_page = |it: &&Request| it.destination == destination && it.listed.get(id) > Some(&Severity::Warning);
-            let [muted, filtered] =
-                traces.each_ref().map(|trace| trace.requests.iter().find(is_page).map(|it| it.moment / 2));
-            cases.push(case(muted == filtered, at, destination, id));
-        }
-    }
-    cases
 }
 
 /// Returns the accepted request about the same alert that precedes the one at `index`.
