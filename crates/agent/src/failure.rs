@@ -10,6 +10,7 @@ use tidegate::config::ConfigErrors;
 use tidegate::sinks::console::escape;
 
 use crate::args::Args;
+use crate::hint;
 use crate::program::PROGRAM;
 
 #[derive(Debug)]
@@ -67,7 +68,8 @@ impl Failure {
                     "replay" => &format!("If {PROGRAM} is running, this works without the file: --state-dir FOLDER\n"),
                     _ => "",
                 };
-                format!("{errors}\n{advice}")
+                let hint = errors.iter().next().and_then(|error| hint::missing_file(error.file().as_ref()));
+                format!("{errors}\n{}{advice}", hint.unwrap_or_default())
             }
             Self::Variable(message) | Self::Router(message) | Self::Failed(message) => {
                 format!("{PROGRAM}: {message}\n")

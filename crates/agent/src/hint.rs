@@ -2,12 +2,18 @@
 
 use std::path::Path;
 
+use tidegate::detect::internal::shell_word;
 use tidegate::event::Severity;
 use tidegate::event::internal::Kind;
 use tidegate::sinks::console::escape;
 
 use crate::args::{Command, DEFAULT_FILE};
 use crate::program::PROGRAM;
+
+/// The configuration directory of the service.
+const SERVICE_DIRECTORY: &str = "/etc/tidegate";
+/// The commands that are useful on a node agent too.
+const NODE_COMMANDS: [&str; 7] = ["check", "dead", "metrics", "reload", "repair", "run", "test"];
 
 /// Returns one line with what happens, and what to type instead.
 pub(crate) fn of(command: &Command) -> Option<String> {
@@ -26,6 +32,34 @@ pub(crate) fn of(command: &Command) -> Option<String> {
         _ => return None,
     };
     Some(format!("note: {}\n", escape(&hint)))
+}
+
+/// Returns what to type if `file` is the default one, and is not in the current directory.
+///
+/// No command chooses the file of the service by itself: on a node, it belongs to the node agent.
+pub(crate) fn missing_file(file: &Path) -> Option<String> {
+    if file != Path::new(DEFAULT_FILE) || file.exists() {
+        return None;
+    }
+    let advice = format!("Run the command in the directory of {DEFAULT_FILE}, or name the file with --config FILE.\n");
+    if !Path::new(SERVICE_DIRECTORY).exists() {
+        return Some(advice);
+    }
+    let words: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    let suits_nodes = words.first().is_some_and(|name| NODE_COMMANDS.contains(&name.as_str()));
+    let machine = if suits_nodes { "on this machine, run" } else { "on the central machine, run this there" };
+    Some(format!("{advice}For the service {machine}:\n  {}\n", for_service(words)))
+}
+
+/// Returns the command with these arguments for the user and the file of the service.
+fn for_service(mut words: Vec<String>) -> String {
+    let names_file =
+        |word: &String| word.strip_suffix(DEFAULT_FILE).is_some_and(|flag| ["", "-c", "--config="].contains(&flag));
+    words.retain(|word| !names_file(word) && word != "--config" && word != "-c");
+    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    words.splice(end..end, ["--config".to_owned(), format!("{SERVICE_DIRECTORY}/{DEFAULT_FILE}")]);
+    let quote = |word: &String| if word.is_empty() { "''".to_owned() } else { shell_word(word) };
+    format!("sudo -u tidegate {PROGRAM} {}", words.iter().map(quote).collect::<Vec<_>>().join(" "))
 }
 
 fn file_as_filter(words: &[String]) -> Option<String> {
@@ -51,5 +85,24 @@ fn assumed_label<'a>(label: impl Fn(&str) -> Option<&'a str>) -> Option<String> 
             "without a severity, this is routed as a warning; {name} can be more severe, so add severity={highest}"
         )),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_for_the_service_keeps_the_arguments_and_has_one_file() {
+        for (words, expected) in [
+            ("ack|01a2", "ack 01a2 FILE"),
+            ("mute|--reason|new $disk|--|-a", "mute --reason 'new $disk' FILE -- -a"),
+            ("check|tidegate.toml|--probe", "check --probe FILE"),
+            ("status|-c|tidegate.toml|", "status '' FILE"),
+        ] {
+            let expected = expected.replace("FILE", "--config /etc/tidegate/tidegate.toml");
+            let command = for_service(words.split('|').map(str::to_owned).collect());
+            assert_eq!(command, format!("sudo -u tidegate {PROGRAM} {expected}"));
+        }
     }
 }

@@ -25,6 +25,7 @@ pub use crate::lagging::{LagIncident, LagNote};
 pub use crate::log::{LINES, StateSize};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;
+pub use crate::remedy::shell_word;
 pub use crate::sequence::{Sequence, Span};
 pub use crate::stalled::{SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::standard::{Standard, Unit, thresholds};

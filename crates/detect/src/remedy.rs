@@ -176,7 +176,7 @@ pub(crate) fn plain_name(name: &str) -> String {
 }
 
 /// Quotes `text` if a shell would interpret it. The result can be part of a code span.
-pub(crate) fn shell_word(text: &str) -> String {
+pub fn shell_word(text: &str) -> String {
     if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
         return text.to_owned();
     }

@@ -10,7 +10,7 @@ pub(crate) fn parse(source: &str) -> impl Iterator<Item = Event<'_>> {
     let mut file = None;
     parse_as_one_page(source).filter_map(move |event| match &event {
         Event::Start(Tag::Link { dest_url, .. }) if is_other_page(dest_url) => {
-            file = dest_url.split('#').next().map(|page| format!(" (see docs/{page})"));
+            file = dest_url.split('#').next().map(|page| format!(" (see docs/{page} in the repository)"));
             None
         }
         Event::End(TagEnd::Link) => Some(file.take().map_or(event, |file| Event::Text(file.into()))),

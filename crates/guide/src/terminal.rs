@@ -162,7 +162,7 @@ mod tests {
 | a | 1 |
 ";
         let expected = "\
-Stop the node (see docs/sources/host.md), as for `gc-pause`.
+Stop the node (see docs/sources/host.md in the repository), as for `gc-pause`.
 
 1. Free some space (see disk-usage). The database stops when its disk is full,
    so begin with `old` logs:

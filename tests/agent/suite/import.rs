@@ -15,7 +15,10 @@ fn the_imported_file_is_valid_and_private_and_never_replaces_another() {
     let imported = run(&["import", EXAMPLE, "--output", &file]);
     assert_eq!(imported.code, Some(0), "{imported:?}");
     assert_contains(&imported.stdout, &["NO DESTINATION", "wechat_configs", "tidegate check "]);
-    assert_contains(&imported.stdout, &["3. switch to test destinations", "docs/sources/alertmanager.md\n  4. "]);
+    assert_contains(
+        &imported.stdout,
+        &["3. switch to test destinations", "docs/sources/alertmanager.md in the repository\n  4. "],
+    );
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     let checked = run(&["check", &file]);
     assert_eq!(checked.code, Some(0), "{checked:?}");

@@ -69,7 +69,8 @@ fn read_file(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<Kurren
     let file = args.config.display();
     let advice = format!("name a node instead: {PROGRAM} health https://node1:2113");
     if args.config.try_exists().is_ok_and(|exists| !exists) {
-        return Err(Failure::Usage(format!("{file} does not exist; {advice}")));
+        let hint = crate::hint::missing_file(&args.config).unwrap_or_default();
+        return Err(Failure::Usage(format!("{file} does not exist; {advice}\n{hint}").trim_end().to_owned()));
     }
     // The report needs no secret of an integration.
     let plan =

@@ -31,7 +31,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
     };
     Ok(format!(
         "{}\nWrote {output}. Next:\n  1. {first_step}\n  2. {PROGRAM} check {output}\n  \
-         3. switch to test destinations, so that nobody is paged twice; see docs/sources/alertmanager.md\n  \
+         3. switch to test destinations, so that nobody is paged twice; see docs/sources/alertmanager.md in the repository\n  \
          4. {PROGRAM} run {output}\n  \
          5. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
         import.report()

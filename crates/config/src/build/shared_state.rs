@@ -100,7 +100,7 @@ impl Builder<'_> {
             self.report.recorder.is_none() && self.root.get(KEY).is_some() && LOCAL_SOURCES.contains(&kind);
         if is_rejected {
             let message = format!("`{kind}` reads this machine, but with `[shared_state]` any agent can be active");
-            let help = "run this source in an agent on the node, which forwards to the shard: see docs/sources/logs-and-disks.md";
+            let help = "run this source in an agent on the node, which forwards to the shard: see docs/sources/logs-and-disks.md in the repository";
             let problem = Problem::new(ConfigErrorKind::InvalidValue, source.span_of("type"), message);
             self.report.record(problem.with_help(help.to_owned()));
         }
