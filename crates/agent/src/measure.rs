@@ -100,7 +100,7 @@ struct Run<'a> {
 impl<'a> Run<'a> {
     fn new(source: &'a ConfiguredSource, duration: Option<Duration>) -> Self {
         let round = source.measure_interval().unwrap_or_default().saturating_add(RESPONSE_TIME).min(LONGEST_ROUND);
-        let intakes = stream::once(source.source().open(None)).try_flatten();
+        let intakes = stream::once(source.local_source().open(None)).try_flatten();
         Self {
             source,
             intakes: intakes.take_until(sleep(duration.unwrap_or(round))).boxed(),

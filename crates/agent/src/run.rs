@@ -8,6 +8,7 @@ mod file_watch;
 pub(crate) mod flags;
 mod heartbeat;
 pub(crate) mod integrations;
+mod node_server;
 mod private_file;
 pub(crate) mod reload;
 pub(crate) mod requests;

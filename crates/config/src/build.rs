@@ -47,7 +47,7 @@ mod storage;
 
 pub(crate) use self::integration::kinds_schema;
 #[cfg(feature = "forward")]
-pub(crate) use self::server::checked as checked_token;
+pub(crate) use self::server::{checked as checked_token, tls_files};
 
 /// The top-level keys.
 const KEYS: [&str; 16] = [
@@ -95,7 +95,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     #[cfg(feature = "forward")]
     builder.check_node_token(&sources, &status, intake_token.as_ref(), shared_state.as_ref());
     #[cfg(feature = "forward")]
-    let sources = builder.node_agents(sources, &integrations);
+    let sources = builder.node_agents(sources, &integrations, &status);
     let mutes = builder.mutes();
     let unreadable = report.unreadable.take();
     let warnings = report.finish(root)?;

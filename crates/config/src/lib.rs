@@ -211,6 +211,9 @@ pub use config::Config;
 pub use config_types::{SecretConfig, SecretsConfig};
 pub use difference::{ChangedSection, Difference};
 pub use error::{ConfigError, ConfigErrorKind, ConfigErrors};
+#[cfg(feature = "forward")]
+#[doc(hidden)]
+pub use forward::NodeListener;
 pub use plan::{Heartbeat, Plan, PlannedIntegration, Storage};
 pub use registry::{Registry, TEST_FAILED};
 pub use report::Refused;

@@ -194,6 +194,20 @@ impl Plan {
         self.integrations.iter().any(|one| one.kind == crate::build::FORWARDING_SINK)
     }
 
+    /// Returns the separate server of the source `agents`, if it has `listen`. The program has to run it.
+    #[cfg(feature = "forward")]
+    #[doc(hidden)]
+    pub fn node_listener(&self) -> Option<&crate::NodeListener> {
+        self.sources.iter().find_map(|source| source.node_listener.as_ref())
+    }
+
+    /// Returns the integrations whose `source` names `logs`, if no source may read logs.
+    #[doc(hidden)]
+    pub fn integrations_without_logs(&self) -> impl Iterator<Item = &Integration> {
+        let has_logs = self.sources.iter().any(ConfiguredSource::may_read_logs);
+        self.integrations.iter().filter(move |one| one.names_logs && !has_logs).map(PlannedIntegration::integration)
+    }
+
     /// Returns the settings of the source `alertmanager`, if there is one.
     pub fn alert_settings(&self) -> Option<&AlertSettings> {
         self.alerts.as_ref()
@@ -351,6 +365,8 @@ pub struct PlannedIntegration {
     pub(crate) secrets: Vec<Secret>,
     /// Whether the secrets and files for its deliveries are readable.
     pub(crate) can_send: bool,
+    /// Whether its `source` names `logs`.
+    pub(crate) names_logs: bool,
 }
 
 impl PlannedIntegration {

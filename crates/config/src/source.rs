@@ -1,5 +1,6 @@
 use std::fmt;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_event::{Labels, Resource};
@@ -9,6 +10,8 @@ use tidegate_source::{Inspection, Source, SourceError};
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ConfiguredSource {
     pub(crate) source: Box<dyn Source>,
+    /// In a node agent, the source before its samples are forwarded.
+    pub(crate) local: Option<Arc<dyn Source>>,
     pub(crate) resources: Vec<Resource>,
     pub(crate) measure_interval: Option<Duration>,
     pub(crate) round_interval: Option<Duration>,
@@ -39,6 +42,8 @@ pub struct ConfiguredSource {
     pub(crate) tail: Option<tidegate_source_tail::Tail>,
     #[cfg(feature = "forward")]
     pub(crate) agents: Option<(tidegate_forward::Agents, tidegate_base::Secret)>,
+    #[cfg(feature = "forward")]
+    pub(crate) node_listener: Option<crate::NodeListener>,
 }
 
 type Details = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Result<String, SourceError>> + Send>> + Send + Sync>;
@@ -50,6 +55,7 @@ impl ConfiguredSource {
     pub fn new(source: impl Source + 'static) -> Self {
         Self {
             source: Box::new(source),
+            local: None,
             resources: Vec::new(),
             measure_interval: None,
             round_interval: None,
@@ -76,6 +82,8 @@ impl ConfiguredSource {
             tail: None,
             #[cfg(feature = "forward")]
             agents: None,
+            #[cfg(feature = "forward")]
+            node_listener: None,
         }
     }
 
@@ -274,6 +282,23 @@ impl ConfiguredSource {
     /// Returns the source.
     pub fn source(&self) -> &dyn Source {
         &*self.source
+    }
+
+    /// Returns the source for a command that reads it. In a node agent, it returns its samples instead of forwarding them.
+    #[doc(hidden)]
+    pub fn local_source(&self) -> &dyn Source {
+        self.local.as_deref().unwrap_or(&*self.source)
+    }
+
+    /// Returns the nodes that it [measures on their own machine](Self::with_measured).
+    #[doc(hidden)]
+    pub fn measured(&self) -> &[Resource] {
+        &self.measured
+    }
+
+    /// Returns false for the built-in sources without log lines. The reporter of a node agent has no type.
+    pub(crate) fn may_read_logs(&self) -> bool {
+        !matches!(&*self.kind, "" | "check" | "host" | "kurrentdb" | "prometheus")
     }
 
     /// Returns the resources that the configuration names.

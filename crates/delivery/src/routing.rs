@@ -28,6 +28,8 @@ use crate::{Integration, Matcher, Matchers, MuteWindow, Route, Selector};
 pub struct Routing<'a> {
     catalog: &'a Catalog,
     integrations: Vec<&'a Integration>,
+    /// Whether any of them sends alerts to people.
+    alerts_people: bool,
     windows: &'a [MuteWindow],
     /// The places that no selector distinguishes. Only the first of each class is evaluated, because there can be thousands.
     classes: Vec<Class<'a>>,
@@ -50,7 +52,8 @@ impl<'a> Routing<'a> {
     ) -> Self {
         let mut integrations: Vec<_> = integrations.into_iter().collect();
         integrations.sort_by_key(|one| one.name());
-        let mut routing = Self { catalog, integrations, windows, classes: Vec::new() };
+        let alerts_people = integrations.iter().any(|one| one.alerts_people());
+        let mut routing = Self { catalog, integrations, alerts_people, windows, classes: Vec::new() };
         routing.classes = routing.classify();
         routing
     }
@@ -58,6 +61,11 @@ impl<'a> Routing<'a> {
     /// Returns one resource for each set of monitored resources with the same routing.
     pub fn distinct_resources(&self) -> impl Iterator<Item = &'a Resource> {
         self.classes.iter().map(|class| &class.first.resource).filter(|resource| !resource.is_empty())
+    }
+
+    /// Returns whether an alert has a recipient if this integration selects it. Next to a chat or a pager, a log service is none.
+    pub fn is_recipient(&self, integration: &Integration) -> bool {
+        integration.alerts_people() || !self.alerts_people
     }
 
     fn alert_integrations(&self) -> impl Iterator<Item = &'a Integration> {

@@ -95,6 +95,12 @@ impl Agents {
         self.expected.interval
     }
 
+    /// Returns whether a node is [removed](Self::with_removed).
+    #[doc(hidden)]
+    pub fn is_removed(&self, node: &Resource) -> bool {
+        self.expected.removed.contains(node)
+    }
+
     /// Submits the body of a request. Returns when the batch is durable, so it waits while no router runs the source.
     /// For the live samples of a [`NodeReporter`](crate::NodeReporter), it returns when the source has read them.
     /// While a store fails, it [returns earlier](Ack::for_logs).

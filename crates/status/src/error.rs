@@ -42,7 +42,7 @@ impl StatusError {
             }
             _ => (StatusErrorKind::Io, "I/O error"),
         };
-        let context = format!("cannot serve the status at {address}: {why}");
+        let context = format!("cannot listen at {address}: {why}");
         Self { kind, context, source: Arc::new(source) }
     }
 

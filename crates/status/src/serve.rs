@@ -33,6 +33,7 @@ pub struct Status {
     notes: Arc<[String]>,
     tls: Option<Tls>,
     peers: Option<Peers>,
+    is_only_for_node_agents: bool,
 }
 
 impl Status {
@@ -46,7 +47,14 @@ impl Status {
             notes: Arc::default(),
             tls: None,
             peers: None,
+            is_only_for_node_agents: false,
         }
+    }
+
+    /// Creates a server with only the route for the [node agents](Notifications::with_node_agents) of `notifications`.
+    #[doc(hidden)]
+    pub fn for_node_agents(handle: Handle, notifications: Notifications, tls: Tls) -> Self {
+        Self { is_only_for_node_agents: true, ..Self::new(handle).with_notifications(notifications).with_tls(tls) }
     }
 
     /// Adds `POST /v1/notifications`. Default: not served.
@@ -122,11 +130,17 @@ impl Status {
     }
 
     fn into_routes(self) -> Routes {
-        let mut only_pages = None;
+        let (mut service, mut paths, mut only_pages) = (Router::new(), Vec::new(), None);
+        if let Some((token, submit)) = self.notifications.as_ref().and_then(|one| one.node_agents.clone()) {
+            service = service.route(forward::PATH, forward::route(self.handle.clone(), token, submit));
+            paths.push(forward::PATH);
+        }
+        if self.is_only_for_node_agents {
+            return Routes { all: with_fallback(service, paths, self.handle), pages: None, has_token: false };
+        }
         let notes = self.notes;
         let ready = async move |State(handle): State<Handle>| health::ready(&handle, &notes).await;
-        let mut service =
-            Router::new().route("/health/live", get(async || health::live())).route("/health/ready", get(ready));
+        service = service.route("/health/live", get(async || health::live())).route("/health/ready", get(ready));
         let peers = self.peers.clone();
         let active = async move |State(handle): State<Handle>| health::active(&handle, peers.as_ref());
         let peers = self.peers.clone();
@@ -135,7 +149,7 @@ impl Status {
         if let Some(peers) = &self.peers {
             service = service.merge(peer_routes::role(peers.clone()));
         }
-        let mut paths = vec!["/health/live", "/health/ready", health::ACTIVE, metrics::PATH];
+        paths.extend(["/health/live", "/health/ready", health::ACTIVE, metrics::PATH]);
         let integrations = self.page.as_ref().and_then(|page| page.integrations.clone());
         let monitor = self.page.map(|page| Arc::new(Monitor::new(self.handle.clone(), page, self.peers.clone())));
         let has_token = monitor.as_ref().is_some_and(|monitor| monitor.has_token());
@@ -148,10 +162,6 @@ impl Status {
             paths.push(alertmanager::ALERTS);
         }
         if let Some(notifications) = self.notifications {
-            if let Some((token, submit)) = notifications.node_agents.clone() {
-                service = service.route(forward::PATH, forward::route(self.handle.clone(), token, submit));
-                paths.push(forward::PATH);
-            }
             let has_heartbeats = !notifications.heartbeats.is_empty();
             service = service.merge(heartbeats::service(Intake::new(self.handle.clone(), notifications.clone())));
             service = service.route(intake::PATH, intake::route(Intake::new(self.handle.clone(), notifications)));
@@ -169,9 +179,13 @@ impl Status {
             service = service.merge(pages);
             paths.extend(["/"].into_iter().chain(api::paths()));
         }
-        let all = service.fallback(async move || response::not_found(&paths)).with_state(self.handle);
-        Routes { all, pages: only_pages, has_token }
+        Routes { all: with_fallback(service, paths, self.handle), pages: only_pages, has_token }
     }
+}
+
+/// Responds to unknown paths with the valid ones.
+fn with_fallback(service: Router<Handle>, paths: Vec<&'static str>, handle: Handle) -> Router {
+    service.fallback(async move || response::not_found(&paths)).with_state(handle)
 }
 
 pub(crate) struct Routes {

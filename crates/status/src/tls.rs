@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use rustls::ServerConfig;
+use rustls::client::verify_server_name;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
 use tidegate_base::renewal::{self, Build, Renewed};
 use tidegate_base::{Clock as _, SystemClock};
@@ -77,6 +78,13 @@ impl Tls {
     /// Returns the end of the validity of the certificate in use; `None` if its dates are invalid.
     pub fn expires_at(&self) -> Option<DateTime<Utc>> {
         expiry(&self.current.last().chain)
+    }
+
+    /// Returns whether the certificate has this host name or IP address.
+    #[doc(hidden)]
+    pub fn is_for_host(&self, host: &str) -> bool {
+        let own = self.chain.first().and_then(|own| ParsedCertificate::try_from(own).ok());
+        own.zip(ServerName::try_from(host).ok()).is_some_and(|(own, name)| verify_server_name(&own, &name).is_ok())
     }
 
     /// Performs the handshake; `None` if it fails or takes too long.

@@ -104,3 +104,44 @@ fn repair_reports_a_damaged_state_file() {
     let file = site.path("state/state.redb");
     assert_contains(&site.fail(&["repair"]), &[&format!("cannot read {} (restore a backup", file.display())]);
 }
+
+#[test]
+fn integration_that_names_logs_needs_a_source_for_them() {
+    let (host, tail) = ("type = 'host'", "type = 'tail'\npath = 'logs'");
+    for (source, keys, warns) in
+        [(host, "source = ['logs', 'issues']", true), (host, "", false), (tail, "source = ['logs', 'issues']", false)]
+    {
+        let site = Site::new(&format!("[[source]]\n{source}\n[[integration]]\nname = 'a'\nsink = 'console'\n{keys}"));
+        for command in ["check", "test"] {
+            let text = site.succeed(&[command]);
+            assert_eq!(text.contains("integration a will receive no log lines"), warns, "{text}");
+        }
+    }
+}
+
+#[test]
+fn log_service_is_a_recipient_only_without_a_chat_or_a_pager() {
+    let sources = "[[source]]\ntype = 'host'\ncluster = 'orders'\n[[source]]\ntype = 'host'\ncluster = 'payments'\n";
+    let logs = crate::common::services::cloudwatch([String::new(), String::new()]);
+    let chat = crate::common::slack::integration(
+        "chat",
+        "http://127.0.0.1:1",
+        "cluster_ids = ['orders']\nescalate_after = '5m'",
+    );
+    assert_contains(
+        &Site::new(&format!("{sources}{logs}{chat}")).succeed(&["check"]),
+        &["no integration receives these issues of cluster payments", "do not count", "the first is chat, after 5 min"],
+    );
+    assert!(!Site::new(&format!("{sources}{logs}")).succeed(&["check"]).contains("no integration"));
+}
+
+#[test]
+fn command_in_another_directory_names_the_flag_for_the_file() {
+    let directory = tempfile::tempdir().expect("created");
+    for words in
+        [&["ack", "01a2"][..], &["status"], &["health"], &["check"], &["reload"], &["mute", "list"], &["metrics"]]
+    {
+        let ended = crate::common::Ended::of(crate::common::tidegate(words).current_dir(&directory));
+        assert_contains(&ended.stderr, &["name the file with --config FILE"]);
+    }
+}

@@ -98,7 +98,12 @@ fn a_file_whose_problems_nobody_would_detect_is_an_error() {
     let node = node_config("127.0.0.1:2115");
     let cluster = "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"http://127.0.0.1:2113\"]\n";
     let agents = "[[source]]\ntype = \"agents\"\ntoken = \"t0ken\"\n";
+    let own = format!("{agents}listen = '0.0.0.0:2116'\ntls_certificate = 'a'\ntls_key = 'b'\n");
     for (config, expected) in [
+        (own.replace("tls_", "# "), "`listen` requires TLS"),
+        (own.replace("listen", "# "), "`tls_certificate` needs `listen`"),
+        (format!("{own}[status]\nlisten = '127.0.0.1:2116'\n"), "has the port of `[status]`"),
+        (format!("{own}[shared_state]\n"), "does not work with `[shared_state]`"),
         (format!("{node}concurrency = 2\n"), "batches are sent in order"),
         (format!("{node}source = \"logs\"\n"), "needs the samples of all sources"),
         (format!("{node}[[rule]]\nname = \"a\"\nlog = \"a\"\n"), "forwards no issues"),
@@ -112,4 +117,25 @@ fn a_file_whose_problems_nobody_would_detect_is_an_error() {
         site.write("tidegate.toml", config);
         assert_contains(&site.run(&["check"]).stderr, &[expected]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn commands_on_a_node_read_its_sources_and_forward_nothing() {
+    let central =
+        Server::start(|_| http::Response::builder().status(202).body(bytes::Bytes::new()).expect("valid")).await;
+    let config = node_config(central.url().trim_start_matches("http://"));
+    for format in ["kurrentdb", "json"] {
+        let site = Site::new("");
+        site.write("tidegate.toml", config.replace("path =", &format!("format = '{format}'\npath =")));
+        assert_contains(&site.run(&["metrics", "system"]).stdout, &["system.load.1m"]);
+        assert_contains(&site.run(&["check", "--probe"]).stderr, &["source tail failed the check"]);
+        let mut log = File::create(site.write("logs/log20260725.json", "")).expect("created");
+        write_lines(&mut log, "Fatal", 0..1);
+        log.set_modified(std::time::UNIX_EPOCH).expect("changed");
+        let probed = site.run(&["check", "--probe"]);
+        assert!(probed.code == Some(0) && !probed.stdout.contains(" 0 series"), "{probed:?}");
+        assert_contains(&probed.stdout, &["log20260725.json", "no file has changed for", "of memory"]);
+    }
+    let is_empty = |body: &[u8]| String::from_utf8_lossy(body).contains("\"items\":[]");
+    assert_eq!(central.received().iter().map(|one| is_empty(one.request.body())).collect::<Vec<_>>(), [true; 4]);
 }

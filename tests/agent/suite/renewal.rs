@@ -140,8 +140,8 @@ fn install(site: &Site, issued: &CertifiedKey<KeyPair>, keys: &BTreeSet<String>,
 #[tokio::test]
 async fn each_client_uses_renewed_files_and_outlives_unfinished_ones() {
     let mut settings = path_settings("", &Registry::standard().schema());
-    // `tls.rs` renews the server's certificate, and the path of `tail` leads to logs.
-    settings.retain(|(component, _)| !["status", "tail"].contains(&component.as_str()));
+    // `tls.rs` and `node_setup.rs` renew the servers' certificates, and the path of `tail` leads to logs.
+    settings.retain(|(component, _)| !["status", "agents", "tail"].contains(&component.as_str()));
     assert!(settings.len() >= 8, "{settings:?}");
     for (component, keys) in settings {
         let (site, server) = (Site::new(""), Server::start());

@@ -1,6 +1,7 @@
 //! `tidegate check`.
 
 mod cluster;
+mod local;
 mod overrides;
 mod round;
 mod rules;
@@ -11,6 +12,7 @@ use std::path::Path;
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::{Screen, escape};
+use tidegate::source::Inspection;
 use tidegate_import::lost_destinations;
 
 use self::round::Round;
@@ -35,12 +37,14 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
     let tls = certificate::read(plan)?;
     certificate::check_expiry(tls.as_ref())?;
+    certificate::read_for_nodes(plan)?;
     plan.shared_state().map(shard::check).transpose()?;
     let detail = if args.verbose { summary::Detail::Severities } else { summary::Detail::Changed };
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, detail));
     if let Some(address) = plan.status() {
         summary::Server::new(plan, tls.as_ref()).describe(&mut text, address);
     }
+    summary::node_agents(&mut text, plan.node_listener().map(|listener| listener.address));
     summary::state(&mut text, plan.storage().dir(), plan.shared_state());
     let routing = RoutingReport::new(plan);
     text += &routing.table(args.verbose);
@@ -70,7 +74,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         }
         let mut round = Round::run(plan, &kinds, detectors, Series::new(plan)).await;
         for source in plan.sources() {
-            if !probe_source(source, &round, plan.storage().dir(), screen).await {
+            if !probe_source(source, &round, plan, screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
@@ -112,15 +116,18 @@ async fn ask_agent(plan: &Plan, request: &Request) -> Option<String> {
 }
 
 /// Queries the system that a source monitors and prints the result. Returns whether it can be read.
-async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Option<&Path>, screen: &Screen) -> bool {
+async fn probe_source(source: &ConfiguredSource, round: &Round, plan: &Plan, screen: &Screen) -> bool {
     let name = source.source().name();
-    let cluster::Probe { inspection, summary, is_complete } = if let Some(cluster) = source.kurrentdb() {
+    let cluster::Probe { mut inspection, summary, is_complete } = if let Some(cluster) = source.kurrentdb() {
         // Only a failure needs another request, which finds its cause.
         let cluster = if round.failing.contains(name) { cluster.clone() } else { cluster.clone().without_metrics() };
-        cluster::probe(&cluster, state_dir).await
-    } else {
-        let Some(inspection) = source.inspect().await else { return true };
+        cluster::probe(&cluster, plan.storage().dir()).await
+    } else if let Some(inspection) = source.inspect().await {
         cluster::Probe { inspection, summary: None, is_complete: true }
+    } else {
+        let Some(inspection) = local::inspect(source, plan, round).await else { return true };
+        screen.say(format!("{name}:\n"));
+        return print(&inspection, None, screen);
     };
     screen.say(format!("{name}:\n"));
     let is_cluster = source.kurrentdb().is_some();
@@ -133,6 +140,13 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Optio
         let nodes = if is_complete { "all nodes" } else { "the polled nodes" };
         screen.say(format!("  ok           {nodes} respond; the coverage lists the missing data\n"));
     }
+    // The coverage lists those of a cluster.
+    inspection.notes.retain(|_| !is_cluster);
+    print(&inspection, summary, screen)
+}
+
+/// Prints the findings of a source, with the `summary` of a cluster. Returns whether it has no failure.
+fn print(inspection: &Inspection, summary: Option<String>, screen: &Screen) -> bool {
     for failure in &inspection.failures {
         screen.say(format!("  FAILED       {}\n", escape(failure)));
     }
@@ -145,7 +159,7 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Optio
     for warning in &inspection.warnings {
         screen.say(format!("  warning      {}\n", escape(warning)));
     }
-    for note in inspection.notes.iter().filter(|_| !is_cluster) {
+    for note in &inspection.notes {
         screen.say(format!("  not measured {}\n", escape(note)));
     }
     for advice in &inspection.advice {

@@ -11,6 +11,7 @@ use crate::args::TestArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::report::probe::{advice, probe};
+use crate::report::routing::missing_logs;
 use crate::run::configuration::Configuration;
 use crate::run::session::or_stopped;
 use crate::run::stop::Stop;
@@ -42,7 +43,7 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
         failed += usize::from(!passed);
     }
     match (failed, tested) {
-        (0, _) => Ok("All tests passed.\n".to_owned()),
+        (0, _) => Ok(missing_logs(&configuration.plan, is_selected) + "All tests passed.\n"),
         (1, 1) => Err(Failure::Failed("the test failed".to_owned())),
         _ => Err(Failure::Failed(format!("{failed} of {tested} tests failed"))),
     }

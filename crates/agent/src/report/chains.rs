@@ -7,6 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{Plan, PlannedIntegration};
 use tidegate::event::{EventKind, IssueEvent, Labels, Name, Resource, Severity, figure};
+use tidegate::router::routing::Routing;
 use tidegate::router::{Integration, Operator, Route};
 use tidegate::sink::Keeps;
 use tidegate::sinks::console::escape;
@@ -14,12 +15,13 @@ use tidegate::sinks::console::escape;
 use crate::program::PROGRAM;
 use crate::report::route::{labelled, list, own_issue};
 
-/// `resources`: one for each way in which issues are routed.
-pub(crate) fn warnings(plan: &Plan, resources: &[&Resource]) -> String {
+pub(crate) fn warnings(plan: &Plan, routing: &Routing<'_>) -> String {
+    let resources = &routing.distinct_resources().collect::<Vec<_>>();
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
     let mut text = String::new();
     if integrations.iter().any(|one| one.subscription().has_escalation()) {
-        text += &late_first_steps(plan, resources, &integrations);
+        let recipients: Vec<_> = integrations.into_iter().filter(|one| routing.is_recipient(one)).collect();
+        text += &late_first_steps(plan, resources, &recipients);
         text += &unseen_acknowledgements(plan, resources);
     }
     text + &silent_members(plan, resources) + &shared_aliases(plan, resources)

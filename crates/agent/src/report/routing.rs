@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use tidegate::base::{Clock, SystemClock};
-use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
 use tidegate::event::Name;
 use tidegate::event::internal::SETTING_UNUSABLE;
-use tidegate::router::LISTENER_UNAVAILABLE;
 use tidegate::router::routing::{Cluster, FoundNames, Routing, Table, names};
+use tidegate::router::{Integration, LISTENER_UNAVAILABLE};
 use tidegate::sinks::console::escape;
 
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 use crate::report::chains;
 
 /// The kinds that need an optional setting, so that a file need not route them.
@@ -58,6 +59,7 @@ impl<'a> RoutingReport<'a> {
     pub(crate) fn warnings(&self, found: &FoundNames) -> String {
         let plan = self.plan;
         let mut text: String = plan.warnings().iter().map(|one| warning(&one.to_string())).collect();
+        text += &missing_logs(plan, |_| true);
         if plan.sources().is_empty() && !plan.accepts_alerts() {
             let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
             return text
@@ -70,7 +72,7 @@ impl<'a> RoutingReport<'a> {
         // A wrong cluster is the likely cause of lost issues, and has its warning already.
         if self.detects() && !unmatched.iter().any(|one| one.is_empty_scope) {
             text += &self.lost();
-            text += &chains::warnings(plan, &self.routing.distinct_resources().collect::<Vec<_>>());
+            text += &chains::warnings(plan, &self.routing);
         }
         if self.detects() {
             text += &self.unowned();
@@ -138,9 +140,30 @@ impl<'a> RoutingReport<'a> {
             .collect();
         if !text.is_empty() {
             text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");
+            let mut integrations = self.plan.integrations().iter().map(PlannedIntegration::integration);
+            if integrations.any(|one| one.profile().is_log_service() && !self.routing.is_recipient(one)) {
+                text.push_str(
+                    "The console and the services for logs and metrics do not count, because they notify nobody.\n",
+                );
+            }
         }
         text
     }
+}
+
+/// Returns a warning for each selected integration that would wait for log lines in vain.
+pub(crate) fn missing_logs(plan: &Plan, is_selected: impl Fn(&&Integration) -> bool) -> String {
+    let fix = if plan.shared_state().is_some() {
+        "add an `agents` source, and a node agent on each node".to_owned()
+    } else if plan.sources().iter().any(|source| source.kurrentdb().is_some()) {
+        format!("add a `tail` source, or set up node agents with `{PROGRAM} init FILE --node-agents HOST`")
+    } else {
+        "add a `tail` source".to_owned()
+    };
+    let describe = |one: &Integration| {
+        warning(&format!("integration {} will receive no log lines, because no source reads logs; {fix}", one.name()))
+    };
+    plan.integrations_without_logs().filter(is_selected).map(describe).collect()
 }
 
 fn warning(text: &str) -> String {

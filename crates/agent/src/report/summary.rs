@@ -134,6 +134,13 @@ impl<'a> Server<'a> {
     }
 }
 
+/// Describes the separate server for node agents, if there is one.
+pub(crate) fn node_agents(text: &mut String, address: Option<SocketAddr>) {
+    if let Some(address) = address {
+        row(text, "node agents", &format!("https://{address}, with the token"));
+    }
+}
+
 /// Describes the certificate of the HTTP server, if it has one.
 pub(crate) fn certificate(text: &mut String, tls: Option<&Tls>) {
     if let Some(end) = tls.and_then(Tls::expires_at) {

@@ -25,12 +25,13 @@ use crate::program::PROGRAM;
 use crate::report::summary;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::integrations::{Created, Integrations};
+use crate::run::node_server::NodeSocket;
 use crate::run::reload::{self, Listener, Reloader};
 use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
 use crate::run::stores::Stores;
-use crate::run::unusable::Unusable;
+use crate::run::unusable::{ServerKind, Unusable};
 use crate::run::{certificate, changes, flags, threads};
 
 pub(crate) struct Configuration {
@@ -229,6 +230,7 @@ impl Configuration {
         if let Some(address) = reloader.address() {
             server_summary.describe(&mut text, address);
         }
+        summary::node_agents(&mut text, reloader.node_address());
         let dir = stores.dir();
         summary::state(&mut text, dir, shared_state.as_ref());
         if shared_state.is_some() {
@@ -280,15 +282,26 @@ pub(crate) struct Socket<'a> {
     pub(crate) tls: Option<Tls>,
     /// Whether the session runs without a server if the certificate or the address is unusable.
     pub(crate) is_optional: bool,
+    /// The present socket of the server for node agents.
+    pub(crate) nodes: &'a NodeSocket,
 }
 
 /// Listens at `address`, with the `former` listener if it has this address.
-async fn bind(status: Status, address: SocketAddr, former: Option<&Listener>) -> Result<Bound, Unusable> {
+pub(super) async fn bind(
+    server: ServerKind,
+    status: Status,
+    address: SocketAddr,
+    former: Option<&Listener>,
+) -> Result<Bound, Unusable> {
     let bound = match former.filter(|(former, _)| *former == address) {
         Some((_, listener)) => status.with_listener(Arc::clone(listener)),
         None => status.bind(address).await,
     };
-    bound.map_err(|error| Unusable::Address { address, cause: bind_failure(&error, address, former).to_string() })
+    bound.map_err(|error| Unusable::Address {
+        server,
+        address,
+        cause: bind_failure(&error, address, former).to_string(),
+    })
 }
 
 /// Describes why a server cannot listen at `address`. A reload keeps the `former` listener until the new server starts.
@@ -304,7 +317,7 @@ pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Opt
 pub(crate) async fn build(
     plan: Plan,
     stores: &Stores,
-    Socket { former, tls, is_optional }: Socket<'_>,
+    Socket { former, tls, is_optional, nodes }: Socket<'_>,
     tests: &ScheduledTests,
     managed: &Integrations,
     reloads: mpsc::Sender<reload::Request>,
@@ -322,6 +335,7 @@ pub(crate) async fn build(
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
+    let node_listener = plan.node_listener().cloned();
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
@@ -335,6 +349,17 @@ pub(crate) async fn build(
         router = router.with_sink_runtime(runtime);
     }
     let router = stores.attach(extend(router)).build().map_err(|error| Failure::failed(&error))?;
+    let (mut node_server, mut node_socket) = (None, NodeSocket::default());
+    if let Some(settings) = node_listener {
+        match nodes.serve(settings, router.handle(), notifications.clone()).await {
+            Ok((bound, socket)) => (node_server, node_socket) = (Some(bound), socket),
+            Err(setting) if nodes.is_optional => {
+                node_socket.is_optional = true;
+                unusable.push(setting);
+            }
+            Err(setting) => return Err(Failure::Failed(setting.to_string())),
+        }
+    }
     let (mut server, mut listener) = (None, None);
     if let Some(address) = address {
         let notifications = token.into_iter().fold(notifications, Notifications::with_token);
@@ -346,8 +371,8 @@ pub(crate) async fn build(
         let status = if accepts_alerts { status.with_alerts() } else { status };
         let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
         let bound = match tls.clone() {
-            Ok(Some(tls)) => bind(status.with_tls(tls), address, former).await,
-            Ok(None) => bind(status, address, former).await,
+            Ok(Some(tls)) => bind(ServerKind::Status, status.with_tls(tls), address, former).await,
+            Ok(None) => bind(ServerKind::Status, status, address, former).await,
             Err(setting) => Err(setting),
         };
         match bound {
@@ -373,7 +398,18 @@ pub(crate) async fn build(
         Stores::Memory(..) => None,
     };
     let tls = tls.unwrap_or_default();
-    Ok(Session { router, server, listener, tls, heartbeat, tools, deleted: Vec::new(), unusable })
+    Ok(Session {
+        router,
+        server,
+        listener,
+        tls,
+        node_server,
+        node_socket,
+        heartbeat,
+        tools,
+        deleted: Vec::new(),
+        unusable,
+    })
 }
 
 /// Returns the access to the status page, and its manual.

@@ -32,6 +32,7 @@ use crate::run::configuration::{ConfigFile, Configuration, Socket, build};
 use crate::run::control::{self, Responder, Response};
 use crate::run::file_watch::FileWatch;
 use crate::run::integrations::Integrations;
+use crate::run::node_server::NodeSocket;
 use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
@@ -135,6 +136,7 @@ pub(crate) struct Reloader {
     listener: Option<Listener>,
     /// The certificate in use.
     tls: Option<Tls>,
+    node_socket: NodeSocket,
     /// The settings that the present session runs without.
     unusable: Vec<Unusable>,
     /// Whether the next session may run without its HTTP server: a reload must not stop a working one.
@@ -175,6 +177,7 @@ impl Reloader {
             integrations,
             listener: None,
             tls,
+            node_socket: NodeSocket::default(),
             unusable: Vec::new(),
             is_server_optional: false,
             responder: watch::Sender::new(Responder::Starting),
@@ -188,12 +191,18 @@ impl Reloader {
     /// Builds the session at the start of a single agent.
     pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
         self.is_server_optional = self.file.is_some();
+        self.node_socket.is_optional = true;
         self.session(plan, self.tls.clone(), readings.map(|report| Addition::Report(Box::new(report)))).await
     }
 
     /// Returns the address at which the HTTP server listens.
     pub(crate) fn address(&self) -> Option<SocketAddr> {
         self.listener.as_ref()?.1.local_addr().ok()
+    }
+
+    /// Returns the address of the separate server for node agents.
+    pub(crate) fn node_address(&self) -> Option<SocketAddr> {
+        self.node_socket.address()
     }
 
     pub(crate) fn has_shard(&self) -> bool {
@@ -398,7 +407,12 @@ impl Reloader {
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
     async fn session(&mut self, plan: Plan, tls: Option<Tls>, addition: Option<Addition>) -> Result<Session, Failure> {
         let stores = self.stores.during(self.term.as_ref());
-        let socket = Socket { former: self.listener.as_ref(), tls, is_optional: self.is_server_optional };
+        let socket = Socket {
+            former: self.listener.as_ref(),
+            tls,
+            is_optional: self.is_server_optional,
+            nodes: &self.node_socket,
+        };
         let membership = self.membership_for(&plan);
         let extend = move |router: RouterBuilder| match addition {
             Some(Addition::Report(report)) => router.with_detector(*report),
@@ -409,6 +423,7 @@ impl Reloader {
         self.set_membership(membership);
         self.listener.clone_from(&session.listener);
         self.tls.clone_from(&session.tls);
+        self.node_socket.clone_from(&session.node_socket);
         self.unusable.clone_from(&session.unusable);
         self.is_server_optional = self.unusable.iter().any(Unusable::stops_server);
         if let Some(tools) = &session.tools {

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use tidegate::router::{Handle, Integration, Leftover, Router, RouterError, Snapshot};
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{Bound, Tls};
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use crate::failure::{Failure, chain};
 use crate::report::status::problem;
 use crate::run::heartbeat::Heartbeat;
+use crate::run::node_server::NodeSocket;
 use crate::run::reload::Listener;
 use crate::run::requests::Tools;
 use crate::run::requests::close::close_deleted;
@@ -43,6 +45,9 @@ pub(crate) struct Session {
     pub(crate) listener: Option<Listener>,
     /// The certificate of the server.
     pub(crate) tls: Option<Tls>,
+    /// The separate server for node agents, and its socket for the next session.
+    pub(crate) node_server: Option<Bound>,
+    pub(crate) node_socket: NodeSocket,
     /// Runs until the session is stopped.
     pub(crate) heartbeat: Option<Heartbeat>,
     /// The tools for the stored state; `None` if it is in memory.
@@ -77,7 +82,7 @@ impl Session {
             None => "lost",
         };
         let mut running = tokio::spawn(self.router.run());
-        let mut server = Server::start(self.server);
+        let mut servers = [self.server, self.node_server].map(Server::start);
         #[cfg(unix)]
         let mut watchdog = JoinSet::new();
         #[cfg(unix)]
@@ -109,27 +114,27 @@ impl Session {
                 // The server accepts alerts meanwhile. If the router has ended, its result has the error.
                 let _ = handle.prepare_handover(HANDOVER).await;
                 // New requests wait for the next server instead of failing.
-                server.stop().await;
+                join_all(servers.iter_mut().map(Server::stop)).await;
             }
             before_stop(&handle).await;
             let snapshot = handle.snapshot().await.ok();
             handle.stop();
             let ended = (&mut running).await;
-            server.stop().await;
+            join_all(servers.iter_mut().map(Server::stop)).await;
             (snapshot, ended)
         };
         let mut stopping = pin!(stopping);
         let (snapshot, ended) = loop {
             tokio::select! {
-                            ended = &mut stopping => break ended,
-                            // Without a state folder, the next router gets the signal, because this one no longer delivers.
-            signal = stop.signal(), if !(is_reload && is_in_memory) => match reason {
-                                Some(RELOAD) => reason = Some(signal),
-                                _ => return Err(Failure::Failed(format!(
-                                    "stopped by a second {signal}; pending deliveries were not awaited"
-                                ))),
-                            }
-                        }
+                ended = &mut stopping => break ended,
+                // Without a state folder, the next router gets the signal, because this one no longer delivers.
+                signal = stop.signal(), if !(is_reload && is_in_memory) => match reason {
+                    Some(RELOAD) => reason = Some(signal),
+                    _ => return Err(Failure::Failed(format!(
+                        "stopped by a second {signal}; pending deliveries were not awaited"
+                    ))),
+                }
+            }
         };
         match (reason, ended) {
             (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, leftover, outcome }),

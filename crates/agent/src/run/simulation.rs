@@ -10,6 +10,7 @@ use tidegate::status::{Status, StatusPage};
 
 use crate::failure::Failure;
 use crate::run::configuration::status_page;
+use crate::run::node_server::NodeSocket;
 use crate::run::session::Session;
 
 /// The status page of a simulation.
@@ -49,6 +50,8 @@ pub(crate) async fn session(router: RouterBuilder, page: Option<Page>) -> Result
         server,
         listener: None,
         tls: None,
+        node_server: None,
+        node_socket: NodeSocket::default(),
         heartbeat: None,
         tools: None,
         deleted: Vec::new(),

@@ -25,14 +25,37 @@ use crate::program::PROGRAM;
 #[derive(Clone)]
 pub(crate) enum Unusable {
     Unreadable(UnreadableSetting),
-    Certificate { certificate: PathBuf, key: PathBuf, cause: String },
-    Address { address: SocketAddr, cause: String },
+    Certificate { server: ServerKind, certificate: PathBuf, key: PathBuf, cause: String },
+    Address { server: ServerKind, address: SocketAddr, cause: String },
+}
+
+/// The HTTP servers of the agent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ServerKind {
+    Status,
+    NodeAgents,
+}
+
+impl ServerKind {
+    fn section(self) -> &'static str {
+        match self {
+            Self::Status => "`status`",
+            Self::NodeAgents => "source `agents`",
+        }
+    }
+
+    fn outage(self) -> &'static str {
+        match self {
+            Self::Status => "The HTTP server is off until then.",
+            Self::NodeAgents => "Node agents cannot report until then.",
+        }
+    }
 }
 
 impl Unusable {
-    /// Returns whether the HTTP server is off because of it.
+    /// Returns whether the server of `[status]` is off because of it.
     pub(crate) fn stops_server(&self) -> bool {
-        !matches!(self, Self::Unreadable(_))
+        matches!(self, Self::Certificate { server, .. } | Self::Address { server, .. } if *server == ServerKind::Status)
     }
 
     pub(crate) fn cause(&self) -> &str {
@@ -45,12 +68,12 @@ impl Unusable {
     fn name(&self) -> String {
         match self {
             Self::Unreadable(setting) => setting.name(),
-            Self::Certificate { .. } => "`tls_certificate` or `tls_key` of `status`".to_owned(),
-            Self::Address { .. } => "`listen` of `status`".to_owned(),
+            Self::Certificate { server, .. } => format!("`tls_certificate` or `tls_key` of {}", server.section()),
+            Self::Address { server, .. } => format!("`listen` of {}", server.section()),
         }
     }
 
-    /// Returns the severity, which is critical if posted alerts are refused.
+    /// Returns the severity, which is critical if posted alerts or the logs of nodes are refused.
     fn severity(&self) -> Severity {
         let Self::Unreadable(setting) = self else { return Severity::Critical };
         match setting.section.as_str() {
@@ -65,11 +88,11 @@ impl Unusable {
         matches!(self, Self::Unreadable(setting) if setting.is_secret() && setting.section.starts_with("integration"))
     }
 
-    fn remedy(&self) -> &'static str {
+    fn remedy(&self) -> String {
         match self {
-            Self::Unreadable(_) => "Restore the file, or set the variable and restart the agent.",
-            Self::Certificate { .. } => "Restore the certificate and its key. The HTTP server is off until then.",
-            Self::Address { .. } => "Make the address available. The HTTP server is off until then.",
+            Self::Unreadable(_) => "Restore the file, or set the variable and restart the agent.".to_owned(),
+            Self::Certificate { server, .. } => format!("Restore the certificate and its key. {}", server.outage()),
+            Self::Address { server, .. } => format!("Make the address available. {}", server.outage()),
         }
     }
 

@@ -138,6 +138,7 @@ impl Builder<'_> {
             settings,
             secrets,
             can_send,
+            names_logs: selected.iter().flatten().any(|(kind, _)| *kind == EventKind::Log),
         })
     }
 }

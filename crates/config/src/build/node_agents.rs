@@ -17,8 +17,9 @@ impl Builder<'_> {
         &self,
         sources: Vec<ConfiguredSource>,
         integrations: &[PlannedIntegration],
+        status: &Status,
     ) -> Vec<ConfiguredSource> {
-        self.check_central_agent();
+        self.check_central_agent(&sources, status);
         let Some(section) = self.forwarding().next() else { return sources };
         self.check_node_agent(&section, integrations);
         let (central, others): (Vec<_>, Vec<_>) = integrations.iter().partition(|one| one.kind == FORWARDING_SINK);
@@ -30,7 +31,10 @@ impl Builder<'_> {
             let is_check = source.resources.first().is_some_and(|resource| resource.part.is_some());
             match node_of(&source) {
                 _ if is_check => {}
-                Ok(node) => source.source = Box::new(reporter.watch(source.source, node, source.measure_interval)),
+                Ok(node) => {
+                    let local = source.local.insert(source.source.into());
+                    source.source = Box::new(reporter.watch(Arc::clone(local), node, source.measure_interval));
+                }
                 Err(problem) => {
                     section.refuse_at("sink", format!("source `{}` {problem}", source.source.name().escape_debug()));
                 }
@@ -64,12 +68,22 @@ impl Builder<'_> {
         }
     }
 
-    fn check_central_agent(&self) {
+    fn check_central_agent(&self, sources: &[ConfiguredSource], status: &Status) {
+        let own = sources.iter().find_map(|source| Some(source.node_listener.as_ref()?.address));
+        let shares_port = own.zip(status.address).is_some_and(|(own, page)| {
+            let overlaps = own.ip() == page.ip() || own.ip().is_unspecified() || page.ip().is_unspecified();
+            overlaps && own.port() == page.port() && own.port() != 0
+        });
         for (index, section) in self.sections_with("source", "type", AGENTS).enumerate() {
             if index > 0 {
                 section.refuse_at("type", "two sources have the type `agents`; use one for all nodes");
-            } else if self.root.get("status").is_none() {
-                let problem = "`agents` needs an address; add `[status]` with `listen`, such as \"0.0.0.0:2115\"";
+            } else if section.has("listen") && self.root.get("shared_state").is_some() {
+                let problem = "`listen` does not work with `[shared_state]`; remove it, and send the nodes to the address of `[status]`";
+                section.refuse_at("listen", problem);
+            } else if shares_port {
+                section.refuse_at("listen", "`listen` has the port of `[status]`; use another one, such as 2116");
+            } else if !section.has("listen") && self.root.get("status").is_none() {
+                let problem = "`agents` needs an address; set `listen`, such as \"0.0.0.0:2116\", or add `[status]`";
                 section.refuse_at("type", problem);
             }
         }

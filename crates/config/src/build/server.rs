@@ -172,7 +172,7 @@ pub(super) fn is_same(first: Option<&Secret>, second: Option<&Secret>) -> bool {
     reveal(first).zip(reveal(second)).is_some_and(|(first, second)| *first == *second)
 }
 
-fn tls_files(
+pub(crate) fn tls_files(
     section: &Section<'_>,
     certificate: Option<PathConfig>,
     key: Option<PathConfig>,

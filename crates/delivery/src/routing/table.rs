@@ -59,7 +59,7 @@ pub(super) struct Outcome {
     pub(super) targets: BTreeMap<Severity, Vec<Target>>,
     /// Whether an override has changed these severities.
     pub(super) is_overridden: bool,
-    /// Whether it is from a detector, and no integration would select it at any severity.
+    /// Whether it is from a detector, and no recipient would select it at any severity.
     pub(super) is_lost: bool,
 }
 
@@ -134,7 +134,7 @@ impl Table {
         self.unowned.iter()
     }
 
-    /// Returns each cluster with the kinds that no integration selects, on any node and at any severity.
+    /// Returns each cluster with the kinds that no recipient selects, on any node and at any severity.
     pub fn lost(&self) -> impl Iterator<Item = (&Cluster, BTreeSet<&str>)> {
         self.rows.iter().flat_map(|row| {
             let kinds = row.entries.chunk_by(|(one, _), (other, _)| one.kind == other.kind);

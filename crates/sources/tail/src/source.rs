@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use tidegate_event::{Cursor, LogLevel, LogRecord, Resource};
-use tidegate_source::{Ack, AckReceiver, Intake, Source, SourceError, SourceErrorKind};
+use tidegate_source::{Ack, AckReceiver, Inspection, Intake, Source, SourceError, SourceErrorKind};
 use tokio::time::{Instant, sleep};
 
 use crate::builder::Settings;
@@ -60,6 +60,14 @@ impl Tail {
     /// Returns the level below which lines are skipped.
     pub fn min_level(&self) -> Option<LogLevel> {
         self.settings.min_level
+    }
+
+    /// Opens the files once. Returns the newest file of each log, or why the logs cannot be read.
+    #[doc(hidden)]
+    pub async fn inspect(&self) -> Result<Inspection, SourceError> {
+        let mut reader = Reader::new(Arc::clone(&self.settings), Follower::new(Arc::clone(&self.settings), None));
+        reader.read_batch().await?;
+        Ok(reader.follower.as_ref().map(Follower::inspection).unwrap_or_default())
     }
 
     /// Parses a complete log as the source would. `at` is the time for lines without one.

@@ -163,7 +163,7 @@ async fn addresses_in_use_or_of_other_machines_are_errors() {
     let address = other.local_addr().expect("an address");
     let error = Status::new(handle.clone()).bind(address).await.expect_err("in use");
     assert_eq!(error.kind(), StatusErrorKind::InUse);
-    let expected = format!("cannot serve the status at {address}: the port is in use; choose another one");
+    let expected = format!("cannot listen at {address}: the port is in use; choose another one");
     assert_eq!(error.to_string(), expected);
     // TEST-NET-1 of RFC 5737, which no machine has.
     let foreign = SocketAddr::from(([192, 0, 2, 1], 0));

@@ -1,6 +1,6 @@
 //! Runs each source once for all parts of `tidegate check --probe`, because a request for metrics can pause a database.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use futures::future::join_all;
@@ -29,6 +29,8 @@ pub(super) struct Round {
     pub(super) failing: BTreeSet<Name>,
     /// The sources that lack data for a detector.
     pub(super) incomplete: BTreeSet<Name>,
+    /// The failed measurements of each source.
+    pub(super) gaps: BTreeMap<Name, BTreeSet<String>>,
     overrides: Overrides,
     coverage: CoverageTracker,
     errors: String,
@@ -51,6 +53,7 @@ impl Round {
             series,
             failing: BTreeSet::new(),
             incomplete: BTreeSet::new(),
+            gaps: BTreeMap::new(),
             overrides,
             coverage,
             errors: String::new(),
@@ -80,7 +83,10 @@ impl Round {
         }
         for result in results {
             let has_failed = match &result {
-                Measured::Gap(gap) => gap.resource.part.as_deref() == Some(METRICS_PART),
+                Measured::Gap(gap) => {
+                    self.gaps.entry(source.clone()).or_default().insert(gap.line());
+                    gap.resource.part.as_deref() == Some(METRICS_PART)
+                }
                 Measured::Missing(_) => true,
                 Measured::Samples(_) => false,
             };
@@ -114,7 +120,8 @@ impl Round {
         let text = self.errors.clone() + &describe(&self.coverage.list(), verbose, "--verbose");
         if plan.sources().iter().any(|source| source.agents().is_some()) {
             return format!(
-                "{text}This leaves out the data of node agents. `{PROGRAM} status --all` has their coverage too.\n"
+                "The coverage below leaves out the data of node agents: the load, memory, disks and logs of their nodes. \
+                 `{PROGRAM} status --all` has the complete coverage.\n{text}"
             );
         }
         text

@@ -18,6 +18,7 @@ pub(super) struct Series {
     names: BTreeSet<Name>,
     /// Whether a source has `include`.
     has_includes: bool,
+    has_node_agents: bool,
     ratios: Ratios,
     essentials: Essentials,
 }
@@ -27,11 +28,14 @@ impl Series {
         let has_includes = plan.sources().iter().any(|source| !source.included_metrics().is_empty());
         let integrations = plan.integrations().iter().map(PlannedIntegration::integration);
         let with_metrics = integrations.filter(|one| one.subscription().kinds().contains(EventKind::Metric));
-        let counts = with_metrics.map(|one| (one.clone(), SeriesCount::default())).collect();
+        // A node agent may forward only logs.
+        let is_expected = !plan.is_node_agent() || crate::measure::sources(plan).next().is_some();
+        let counts = with_metrics.filter(|_| is_expected).map(|one| (one.clone(), SeriesCount::default())).collect();
         Self {
             counts,
             names: BTreeSet::new(),
             has_includes,
+            has_node_agents: plan.sources().iter().any(|source| source.agents().is_some()),
             ratios: Ratios::standard(),
             essentials: Essentials::default(),
         }
@@ -114,11 +118,12 @@ impl Series {
         let series = count.get();
         let cost = profile.series_price().map(|price| price.monthly_cost(series));
         let note = match cost {
-            _ if series == 0 => "; check the sources, `metrics` and `cluster_ids`".to_owned(),
+            _ if series == 0 && !self.has_node_agents => "; check the sources, `metrics` and `cluster_ids`".to_owned(),
             Some(cost) => format!(", which cost about ${cost:.2} a month at the list price"),
             None => String::new(),
         };
-        screen.say(format!("  metrics      {series} series{note}\n"));
+        let rest = if self.has_node_agents { "; those of node agents are not counted" } else { "" };
+        screen.say(format!("  metrics      {series} series{note}{rest}\n"));
         Some(format!("warning: integration {name}: {}\n", count.warning(profile)?))
     }
 }

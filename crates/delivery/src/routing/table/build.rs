@@ -137,9 +137,11 @@ impl<'a> Routing<'a> {
         let example = self.catalog.example(kind, first, &variant.names);
         let severities = kind.severities_of(&example.labels);
         let (mut targets, mut indices) = (BTreeMap::new(), Vec::new());
+        let mut has_recipient = false;
         for severity in severities {
             let steps = Target::steps(&example.issue(*severity), integrations.iter().copied(), self.windows);
             for (integration, selection) in &steps {
+                has_recipient |= self.is_recipient(integration);
                 let sample = Sample {
                     integration,
                     route: selection.route,
@@ -152,9 +154,11 @@ impl<'a> Routing<'a> {
             let unaddressed = steps.iter().map(|(one, selection)| Target::new(one, selection, String::new()));
             targets.insert(*severity, unaddressed.collect::<Vec<_>>());
         }
-        let is_selected = |severity| integrations.iter().any(|one| one.select(&example.issue(severity)).is_ok());
+        let is_selected = |severity| {
+            integrations.iter().any(|one| self.is_recipient(one) && one.select(&example.issue(severity)).is_ok())
+        };
         // A route may select a rule or a check by the labels of a series.
-        let may_be_lost = !kind.is_named && !targets.is_empty() && targets.values().all(Vec::is_empty);
+        let may_be_lost = !kind.is_named && !targets.is_empty() && !has_recipient;
         let outcome = Outcome {
             is_lost: may_be_lost && !Severity::ALL.into_iter().any(is_selected),
             is_overridden: *severities != kind.severities,

@@ -6,6 +6,7 @@ use std::path::Path;
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Kind, Need, Shortage, Supply};
 use tidegate_event::{LogLevel, Resource, Signal};
+use tidegate_source::Inspection;
 
 use super::follower::Follower;
 use super::log_file::LogFile;
@@ -26,6 +27,18 @@ impl Follower {
             }
         }
         signals
+    }
+
+    /// Returns the newest file of each log, or why the logs cannot be read.
+    pub(crate) fn inspection(&self) -> Inspection {
+        let mut inspection = Inspection::default();
+        match self.supply(LogLevel::Fatal, self.logs().len()).lack() {
+            Some(lack) if lack.shortage == Shortage::Missing => {
+                inspection.failures.push(format!("{}; {}", lack.reason, lack.fix));
+            }
+            _ => inspection.found.extend(self.latest_files().map(|file| file.position.path.clone())),
+        }
+        inspection
     }
 
     fn supply(&self, level: LogLevel, logs: usize) -> Supply {
