@@ -5,6 +5,7 @@ pub(crate) mod http;
 pub(crate) mod services;
 pub(crate) mod site;
 pub(crate) mod slack;
+pub(crate) mod terminal;
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::SocketAddr;

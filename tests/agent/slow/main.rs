@@ -11,6 +11,7 @@ mod feed;
 mod full_disk;
 mod kill;
 mod kill_clicks;
+mod logs_and_metrics;
 mod node_exporter;
 mod notifications;
 mod prometheus;

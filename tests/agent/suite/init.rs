@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 use crate::common::site::Site;
+use crate::common::terminal::run_at_terminal;
 use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
-use crate::terminal::run_at_terminal;
 
 const SINKS: [&str; 9] = [
     "slack=C0123456789",
@@ -230,4 +230,24 @@ fn the_directory_can_be_moved() {
         let checked = run(&["check", &site.path("moved/tidegate.toml").display().to_string()]);
         assert_eq!(checked.code, Some(0), "{ca_file}: {checked:?}");
     }
+}
+
+#[test]
+fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
+    let site = Site::new("");
+    let other = site.write("tidegate-policy.json", "{}");
+    let file = site.path("first.toml").display().to_string();
+    let node = crate::common::ClosedPort::new();
+    let printed =
+        run(&["init", &file, "--node", &node.url(), "--integration", SINKS[4], "--integration", SINKS[5]]).stdout;
+    assert_contains(
+        &printed,
+        &["--policy-name tidegate-policy-2 ", &format!("tidegate init {file} --node-agents HOST")],
+    );
+    assert_eq!(fs::read_to_string(other).expect("kept"), "{}");
+    let statements =
+        |policy: &str| serde_json::from_str::<serde_json::Value>(policy).expect("JSON")["Statement"].clone();
+    let in_manual = crate::manual::blocks(include_str!("../../../docs/sinks/cloudwatch.md"), "json");
+    let expected: serde_json::Value = in_manual.map(|policy| statements(policy)[0].clone()).collect();
+    assert_eq!(statements(&fs::read_to_string(site.path("tidegate-policy-2.json")).expect("written")), expected);
 }

@@ -18,9 +18,9 @@ use self::services::{PASSWORD, Services};
 use self::transcript::{Transcript, expected, slack_text, stdout};
 use crate::common::services::ROUTING_KEY;
 use crate::common::slack::{CHANNEL, TOKEN};
+use crate::common::terminal::run_at_terminal;
 use crate::common::{Ended, Process, tidegate, wait_until};
 use crate::manual::blocks;
-use crate::terminal::run_at_terminal;
 
 const README: &str = include_str!("../../../README.md");
 const START: &str = include_str!("../../../docs/start.md");

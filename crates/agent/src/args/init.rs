@@ -36,6 +36,11 @@ pub(crate) struct InitArgs {
     /// Send alerts to this service, with its channel, URL or region; can be repeated [default: the console]
     #[arg(long = "integration", value_name = "SINK[=DESTINATION]")]
     pub(crate) integrations: Vec<String>,
+    /// Add node agents to an existing FILE, to read the logs and disks of each node. HOST is the name or address at which
+    /// the nodes reach this machine [default port: 2116]
+    #[arg(long, value_name = "HOST[:PORT]")]
+    #[arg(conflicts_with_all = ["nodes", "host", "user", "ca_file", "expected_nodes", "cores", "memory", "integrations"])]
+    pub(crate) node_agents: Option<String>,
 }
 
 impl InitArgs {

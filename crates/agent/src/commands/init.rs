@@ -1,6 +1,9 @@
-//! `tidegate init`: writes a first configuration file.
+//! `tidegate init`: writes a first configuration file, or adds node agents to one.
 
+mod aws;
 mod integration;
+#[cfg(all(unix, feature = "node-setup"))]
+mod node_agents;
 mod questions;
 mod settings;
 
@@ -8,6 +11,10 @@ use std::fs::OpenOptions;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::path::Path;
 
+use tidegate::config::Plan;
+use tidegate::detect::internal::shell_word;
+
+use self::aws::AwsSetup;
 use self::integration::Integration;
 use self::settings::{STATUS_ADDRESS, Settings};
 use crate::args::{DEFAULT_FILE, InitArgs};
@@ -19,6 +26,14 @@ const UNKNOWN_SIZE: &str = "The cluster size could not be read. Set `expected_no
 
 /// Writes the file. Asks for the settings if none are given on the command line of a terminal.
 pub(crate) async fn run(args: InitArgs, context: &Context) -> Result<String, Failure> {
+    if let Some(address) = &args.node_agents {
+        #[cfg(all(unix, feature = "node-setup"))]
+        return node_agents::run(&args, address, &context.registry).await;
+        #[cfg(not(all(unix, feature = "node-setup")))]
+        return Err(Failure::Usage(format!(
+            "--node-agents {address} requires Unix and the Cargo feature `node-setup`"
+        )));
+    }
     let path = args.file.display().to_string();
     if args.file.exists() {
         return Err(Failure::Failed(format!("{path} exists already; name another file, or edit this one")));
@@ -43,16 +58,20 @@ pub(crate) async fn run(args: InitArgs, context: &Context) -> Result<String, Fai
             return Err(Failure::Failed(format!("{sink} needs a destination: --integration {sink}=…, the {question}")));
         }
     }
-    settings.validate(&registry).map_err(Failure::Usage)?;
+    let plan = settings.build(&registry).map_err(Failure::Usage)?;
     if !asks {
         settings.inspect_cluster(&registry).await;
+    }
+    let aws = AwsSetup::new(&plan, &settings.file);
+    if let Some(aws) = aws.as_ref().filter(|aws| !aws.file.exists()) {
+        create(&aws.file, &aws.policy, false)?;
     }
     // The secrets come first, so that `init` can be repeated if one cannot be written.
     for (name, secret) in &settings.secrets {
         create(&settings.secret_path(name), secret, true)?;
     }
     create(&settings.file, &settings.text(), settings.may_contain_secret())?;
-    Ok(next_steps(&settings, &path))
+    Ok(next_steps(&settings, &plan, aws, &path))
 }
 
 /// Writes a new file. Only this user can read a private one.
@@ -67,21 +86,39 @@ fn create(path: &Path, text: &str, is_private: bool) -> Result<(), Failure> {
     written.map_err(|error| Failure::Failed(format!("cannot write {}: {error}", path.display())))
 }
 
-fn next_steps(settings: &Settings, path: &str) -> String {
+fn next_steps(settings: &Settings, plan: &Plan, aws: Option<AwsSetup>, path: &str) -> String {
     let mut private: Vec<&str> = settings.secrets.keys().map(String::as_str).collect();
     private.extend(settings.may_contain_secret().then_some(path));
     let private = match private.join(", ") {
         names if names.is_empty() => names,
         names => format!("Only you can read {names}. If another user runs {PROGRAM}, change the owner.\n"),
     };
-    let file = if settings.file.as_os_str() == DEFAULT_FILE { String::new() } else { format!(" --config {path}") };
+    let file = if settings.file.as_os_str() == DEFAULT_FILE {
+        String::new()
+    } else {
+        format!(" --config {}", shell_word(path))
+    };
     let missing = settings.secret_files().into_iter().filter(|name| !settings.secret_path(name).exists());
     let mut steps: Vec<String> =
         missing.map(|name| format!("save the secret in the file {name}, next to {path}")).collect();
+    let policy = aws.as_ref().map(|aws| format!(" and the IAM policy {}", aws.file.display())).unwrap_or_default();
+    steps.extend(aws.into_iter().flat_map(|aws| aws.commands));
+    if plan.integrations_without_logs().next().is_some() {
+        steps.push(if settings.nodes.is_empty() {
+            format!("add a `tail` source to {path}, because no source reads logs yet")
+        } else {
+            let comment = "node agents read the logs, and reach this machine as HOST";
+            format!("{PROGRAM} init {} --node-agents HOST    # {comment}", shell_word(path))
+        });
+    }
     steps.push(format!("{PROGRAM} check --probe{file}    # checks the credentials"));
     steps.push(format!("{PROGRAM} test{file}             # sends a test message"));
     steps.push(format!("{PROGRAM} run{file}              # status page: http://{STATUS_ADDRESS}"));
-    let numbered = (1..).zip(steps).map(|(number, step)| format!("  {number}. {step}\n"));
     let size = if settings.size.is_none() && !settings.nodes.is_empty() { UNKNOWN_SIZE } else { "" };
-    format!("Wrote {path}.\n{private}{size}Next:\n{}", numbered.collect::<String>())
+    format!("Wrote {path}{policy}.\n{private}{size}{}", list_steps(steps))
+}
+
+fn list_steps(steps: Vec<String>) -> String {
+    let numbered = (1..).zip(steps).map(|(number, step)| format!("  {number}. {step}\n"));
+    format!("Next:\n{}", numbered.collect::<String>())
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tidegate::base::Secret;
 use tidegate::config::{Config, ConfigError, Plan, Registry};
 use tidegate::event::{ClusterState, Presence};
+use tidegate::sinks::console::escape_json;
 use tokio::time::timeout;
 
 use super::integration::Integration;
@@ -69,8 +70,19 @@ pub(super) struct Settings {
 impl Settings {
     /// Returns the settings of the command line.
     pub(super) fn new(args: InitArgs, registry: &Registry) -> Result<Self, String> {
-        let InitArgs { file, nodes, host, cluster, user, ca_file, expected_nodes: size, cores, memory, integrations } =
-            args;
+        let InitArgs {
+            file,
+            nodes,
+            host,
+            cluster,
+            user,
+            ca_file,
+            expected_nodes: size,
+            cores,
+            memory,
+            integrations,
+            ..
+        } = args;
         let ca_file = ca_file.map(|path| path_in(&file, path.as_ref())).transpose()?;
         let integrations = integrations.iter().map(|text| Integration::parse(text, registry));
         let integrations = integrations.collect::<Result<_, _>>()?;
@@ -100,7 +112,7 @@ impl Settings {
         timeout(STATE_TIMEOUT, cluster.state()).await.ok()
     }
 
-    fn build(&self, registry: &Registry) -> Result<Plan, String> {
+    pub(super) fn build(&self, registry: &Registry) -> Result<Plan, String> {
         let mut settings = self.clone();
         if settings.integrations.is_empty() {
             settings.integrations.push(Integration::console());
@@ -241,6 +253,6 @@ fn optional(key: &str, value: Option<String>, example: &str) -> String {
 }
 
 /// Quotes a TOML string. The escapes of JSON are valid in TOML.
-fn quote(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
+pub(super) fn quote(text: &str) -> String {
+    escape_json(serde_json::Value::from(text).to_string())
 }

@@ -8,7 +8,7 @@ use rustix::fs::{Mode, OFlags};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, tcgetattr};
 
-use crate::common::{Ended, assert_contains};
+use super::{Ended, assert_contains};
 
 /// Runs a command at a terminal, and types each answer after its question. `stderr` has all that the terminal showed.
 pub(crate) fn run_at_terminal(mut command: Command, dialogue: &[(&str, &str)]) -> Ended {

@@ -1,0 +1,214 @@
+//! `tidegate init --node-agents`: prepares the central agent, and writes one directory for each node.
+
+mod address;
+mod changes;
+mod node;
+mod owner;
+mod secrets;
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::Path;
+
+use tidegate::config::{Config, ConfiguredSource, Plan, Registry};
+use tidegate::detect::internal::shell_word;
+use tidegate::event::Presence;
+use tidegate::sinks::console::escape;
+use tidegate::sources::kurrentdb::KurrentDb;
+
+use self::address::{Address, is_loopback};
+use self::changes::Changes;
+use self::node::{DIRECTORY, Node};
+use self::owner::Owner;
+use self::secrets::{CERTIFICATE_FILE, KEY_FILE, Shared, TOKEN_FILE};
+use super::list_steps;
+use crate::args::InitArgs;
+use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::run::control;
+use crate::run::requests::{Request, clusters};
+
+const BY_HAND: &str = "set up the nodes by hand; see docs/sources/logs-and-disks.md in the repository";
+
+/// Changes nothing if it fails.
+pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> Result<String, Failure> {
+    let file = &args.file;
+    let before = read(file, registry)?;
+    let address = Address::parse(address, before.node_listener()).map_err(Failure::Usage)?;
+    let mut nodes = find_nodes(&before, select_cluster(&before, args)?).await?;
+    let local = skip_unneeded(&mut nodes, &before);
+    if nodes.is_empty() {
+        return Ok(local + "No node is left to set up, so nothing was changed.\n");
+    }
+
+    let mut changes = Changes::default();
+    let created = secrets::create_missing(file, &before, &address, &mut changes)?;
+    let addition = before.node_listener().is_none().then(|| source(&address, &nodes));
+    let plan = build_with(file, addition.as_deref().unwrap_or_default(), registry)?;
+    let (shared, caller) = (Shared::read(&plan, &address)?, Owner::caller());
+    changes.create_directory(DIRECTORY.as_ref(), caller)?;
+    for node in &nodes {
+        node.write(&address, &shared, caller, &mut changes)?;
+    }
+    if let Some(addition) = &addition {
+        changes.append(file, addition)?;
+    }
+    // The file may be newer than the running agent, even if it had the source already.
+    let reloaded = reload(&plan).await?;
+    changes.keep();
+
+    let path = shell_word(&file.display().to_string());
+    let mut text = local;
+    // Writing to a String cannot fail.
+    if !created.is_empty() {
+        let _ = writeln!(text, "Wrote {} next to {path}.", created.join(", "));
+    }
+    let _ = writeln!(text, "Wrote one directory for each node in {DIRECTORY}. They contain the token.");
+    if addition.is_some() {
+        let _ = writeln!(text, "Added the source `agents` to {path}.");
+    } else if !created.is_empty() {
+        text.push_str("The secrets are new, so install every node again, also those of other clusters.\n");
+    }
+    if is_loopback(&address.host) && !nodes.iter().all(|node| is_loopback(node.host())) {
+        let _ = writeln!(
+            text,
+            "warning: other machines cannot reach {}. For them, delete the source `agents` and {CERTIFICATE_FILE}, and \
+             repeat this command with the name of this machine",
+            address.host
+        );
+    }
+    let steps = next_steps(&plan, &path, &address, &nodes, reloaded.is_some());
+    Ok(text + &reloaded.unwrap_or_default() + &steps)
+}
+
+fn next_steps(plan: &Plan, path: &str, address: &Address, nodes: &[Node], is_running: bool) -> String {
+    let mut steps = vec![
+        "install the tidegate package on each node".to_owned(),
+        format!("allow the nodes to connect to TCP port {} of {}", address.port, address.host),
+    ];
+    steps.extend((!is_running).then(|| format!("start or restart the agent with {path}")));
+    steps.extend(nodes.iter().map(Node::commands));
+    let listed = agents(plan).map(ConfiguredSource::measured).unwrap_or_default();
+    let missing = entries(nodes.iter().filter(|node| !listed.contains(&node.resource())));
+    if !missing.is_empty() {
+        let sudo = if std::env::var_os("SUDO_UID").is_some() { "sudo " } else { "" };
+        steps.push(format!(
+            "add {missing} to `nodes` of the source `agents`, and run: {sudo}{PROGRAM} reload --config {path}"
+        ));
+    }
+    list_steps(steps) + "If a listed node sends nothing for five minutes, `not-measured` opens.\n"
+}
+
+/// Leaves out the removed nodes, and those that the central agent measures itself. Returns a line for each of the latter.
+fn skip_unneeded(nodes: &mut Vec<Node>, plan: &Plan) -> String {
+    let forwarded = agents(plan).and_then(ConfiguredSource::agents);
+    nodes.retain(|node| !forwarded.is_some_and(|(agents, _)| agents.is_removed(&node.resource())));
+    let own = || plan.sources().iter().filter(|source| source.agents().is_none());
+    let local = nodes.extract_if(.., |node| own().any(|source| source.measured().contains(&node.resource())));
+    let describe = |node: Node| {
+        let has_log = own()
+            .filter(|source| source.has_coverage())
+            .filter_map(ConfiguredSource::tail)
+            .any(|tail| tail.resource().covers(&node.resource()));
+        let advice = if has_log { "" } else { " For its log, add a `tail` source." };
+        format!("{} needs no node agent, because the central agent measures it.{advice}\n", node.entry())
+    };
+    local.map(describe).collect()
+}
+
+/// Reads a file to which node agents can be added. Under `sudo`, the secrets in the environment are missing.
+fn read(file: &Path, registry: &Registry) -> Result<Plan, Failure> {
+    let refuse = |problem: &str| Err(Failure::Failed(format!("{} {problem}", file.display())));
+    if file.try_exists().is_ok_and(|exists| !exists) {
+        return refuse(&format!(
+            "does not exist; name the central agent's file, as in `sudo {PROGRAM} init /etc/tidegate/tidegate.toml \
+             --node-agents HOST`, or create one with `{PROGRAM} init`"
+        ));
+    }
+    let config = Config::read(file).map_err(Failure::Config)?;
+    if config.has_shared_state() {
+        return refuse(&format!("has `[shared_state]`, so {BY_HAND}"));
+    }
+    let plan = config.build_degraded(registry).map_err(Failure::Config)?;
+    if agents(&plan).is_some() && plan.node_listener().is_none() {
+        return refuse(&format!("has a source `agents` without `listen`, so {BY_HAND}"));
+    }
+    Ok(plan)
+}
+
+fn agents(plan: &Plan) -> Option<&ConfiguredSource> {
+    plan.sources().iter().find(|source| source.agents().is_some())
+}
+
+fn cluster_name(cluster: &KurrentDb) -> &str {
+    cluster.cluster().cluster.as_deref().unwrap_or_default()
+}
+
+fn select_cluster<'a>(plan: &'a Plan, args: &InitArgs) -> Result<&'a KurrentDb, Failure> {
+    let all: Vec<_> = plan.sources().iter().filter_map(ConfiguredSource::kurrentdb).collect();
+    let found = match (&args.cluster, &all[..]) {
+        (Some(name), _) => all.iter().find(|one| cluster_name(one) == name),
+        (None, [only]) => Some(only),
+        (None, _) => None,
+    };
+    found.copied().ok_or_else(|| {
+        let names: Vec<_> = all.iter().map(|one| escape(cluster_name(one))).collect();
+        let file = args.file.display();
+        Failure::Usage(if names.is_empty() {
+            format!("{file} has no source of type kurrentdb; name the file of the central agent")
+        } else {
+            format!("select a cluster of {file} with --cluster: {}", names.join(", "))
+        })
+    })
+}
+
+/// Returns the nodes under the names that the agent uses.
+async fn find_nodes(plan: &Plan, cluster: &KurrentDb) -> Result<Vec<Node>, Failure> {
+    let remembering = clusters::with_memory(plan.storage().dir(), cluster).await;
+    let state = remembering.as_ref().unwrap_or(cluster).state().await;
+    let name = cluster_name(cluster);
+    if state.nodes.iter().all(|node| node.presence != Presence::Up) {
+        return Err(Failure::Failed(format!(
+            "no node of cluster {} responds, so their names are unknown; `{PROGRAM} check --probe` shows the cause",
+            escape(name)
+        )));
+    }
+    Node::all(name, state.nodes.iter().map(|node| &*node.name)).map_err(Failure::Failed)
+}
+
+fn entries<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
+    nodes.into_iter().map(Node::entry).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the table of the source `agents`.
+fn source(address: &Address, nodes: &[Node]) -> String {
+    format!(
+        r#"
+[[source]]
+type = "agents"                     # receives the logs and measurements of the node agents
+listen = "{}"
+tls_certificate = "{CERTIFICATE_FILE}"
+tls_key = "{KEY_FILE}"
+token = {{ file = "{TOKEN_FILE}" }}
+nodes = [{}]
+"#,
+        address.listen(),
+        entries(nodes)
+    )
+}
+
+/// Builds the file with `addition`, before an agent with `--watch-config` can see it.
+fn build_with(file: &Path, addition: &str, registry: &Registry) -> Result<Plan, Failure> {
+    let text = fs::read_to_string(file).map_err(|error| Failure::failed(&error))?;
+    let text = text.replace(changes::line_break(&text), "\n") + addition;
+    Config::parse(&file.display().to_string(), text)
+        .and_then(|config| config.build_degraded(registry))
+        .map_err(Failure::Config)
+}
+
+/// Returns the report of the running agent; `None` if none responds.
+async fn reload(plan: &Plan) -> Result<Option<String>, Failure> {
+    let Some(dir) = plan.storage().dir() else { return Ok(None) };
+    let response = control::send(dir, &Request::Reload).await.ok().transpose();
+    response.map_err(|refusal| Failure::Failed(format!("{refusal}\nNo file was changed.")))
+}
