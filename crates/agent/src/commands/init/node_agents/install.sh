@@ -33,13 +33,16 @@ check_machine() {
   fi
   case $(installed_settings) in
   'state_dir="/var/lib/tidegate"[[source]]type="host"[[integration]]name="console"sink="console"') ;;
-  *'type="agents"'*)
+  *type=?agents*)
     fail "This machine runs the central agent, so it needs no node agent. Add these sources to $installed," \
       "in place of any other host source, and allow the user tidegate to read the logs:" "" \
       "$(sed -n '/^\[\[integration/q; /^\[\[source/,$p' "$here/tidegate.toml")" "" \
       "Then delete ${first_line#*agent of } from \`nodes\` of the source \`agents\`, and run: sudo systemctl reload tidegate"
     ;;
-  *) fail "$installed is neither the package's default nor that of this node. To replace it, move it away first." ;;
+  *)
+    fail "$installed is neither the package's default nor that of this node. Check that this is the right machine." \
+      "If you no longer need the monitoring in that file, move it away and run this script again."
+    ;;
   esac
 }
 
@@ -102,7 +105,7 @@ choose_groups() {
 # Writes the new files to $work. The node's own configuration keeps its edits, and the other files that it names.
 prepare() {
   if is_own; then
-    cp -RLp "$etc/." "$work"
+    cp -RLp "$etc"/* "$work"
   else
     install -m 0640 "$here/tidegate.toml" "$work"
   fi
