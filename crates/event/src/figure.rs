@@ -8,6 +8,8 @@
 //! assert_eq!(figure::bytes(442_703_754_854.4), "412.3 GiB");
 //! ```
 
+use std::cmp::Ordering;
+
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::Reading;
@@ -60,7 +62,11 @@ pub fn number(value: f64) -> String {
 pub fn decimals_beside(value: f64, limits: &[f64]) -> Option<usize> {
     let is_distinct = |places: &usize| {
         let shown: f64 = format!("{value:.*}", *places).parse().unwrap_or(f64::NAN);
-        limits.iter().all(|limit| shown.partial_cmp(limit) == value.partial_cmp(limit))
+        limits.iter().all(|limit| {
+            let side = value.partial_cmp(limit);
+            // The limit is rounded too.
+            shown.partial_cmp(limit) == side && (side == Some(Ordering::Equal) || number(shown) != number(*limit))
+        })
     };
     (1..=DECIMALS).find(is_distinct)
 }
@@ -245,6 +251,7 @@ mod tests {
         assert_eq!(decimals_beside(2.3, &[]), Some(1));
         assert_eq!(decimals_beside(89.996, &[80.0, 90.0]), Some(3));
         assert_eq!(decimals_beside(2.0, &[2.0]), Some(1));
+        assert_eq!(decimals_beside(51.901_2, &[51.899_999_7]), Some(3));
         assert_eq!(decimals_beside(2.000_001, &[2.0]), Some(6));
         assert_eq!(decimals_beside(2.000_000_01, &[2.0]), None);
     }
