@@ -58,8 +58,7 @@ fn for_service(mut words: Vec<String>) -> String {
     words.retain(|word| !names_file(word) && word != "--config" && word != "-c");
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
     words.splice(end..end, ["--config".to_owned(), format!("{SERVICE_DIRECTORY}/{DEFAULT_FILE}")]);
-    let quote = |word: &String| if word.is_empty() { "''".to_owned() } else { shell_word(word) };
-    format!("sudo -u tidegate {PROGRAM} {}", words.iter().map(quote).collect::<Vec<_>>().join(" "))
+    format!("sudo -u tidegate {PROGRAM} {}", words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" "))
 }
 
 fn file_as_filter(words: &[String]) -> Option<String> {

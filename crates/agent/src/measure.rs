@@ -50,9 +50,14 @@ impl Gap {
         self.resource.part.as_deref().is_none_or(|part| part == "metrics")
     }
 
-    /// Returns the resource and the reason as an escaped line.
+    /// Returns the resource and the reason.
+    pub(crate) fn text(&self) -> String {
+        format!("{}: {}", self.resource, self.why)
+    }
+
+    /// Returns the text as an escaped line.
     pub(crate) fn line(&self) -> String {
-        escape(&format!("{}: {}", self.resource, self.why)).into_owned()
+        escape(&self.text()).into_owned()
     }
 }
 

@@ -50,7 +50,7 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
         _ => section.refuse(error),
     })?;
     let (resources, interval, node) = (host.resources(), host.interval(), host.node().clone());
-    let mut source = ConfiguredSource::new(host.clone()).with_resources(resources).with_measured([node]);
+    let mut source = ConfiguredSource::new(host.clone()).without_logs().with_resources(resources).with_measured([node]);
     source.has_coverage = true;
     Ok(source.with_measure_interval(interval).with_details(move || details(host.clone())))
 }

@@ -212,7 +212,7 @@ fn intervals(mut builder: KurrentDbBuilder, keys: &KurrentDbKeys) -> KurrentDbBu
 fn configured(source: KurrentDb) -> ConfiguredSource {
     let (resources, notes) = (source.resources(), source.missing_figures());
     let (rounds, measures) = (source.gossip_interval(), source.metrics_interval());
-    let mut configured = ConfiguredSource::new(source.clone()).with_kurrentdb(source.clone());
+    let mut configured = ConfiguredSource::new(source.clone()).without_logs().with_kurrentdb(source.clone());
     configured = configured.with_resources(resources).with_notes(notes);
     let probed = source.clone();
     configured = configured.with_inspection(move || {

@@ -194,17 +194,24 @@ impl Plan {
         self.integrations.iter().any(|one| one.kind == crate::build::FORWARDING_SINK)
     }
 
+    /// Returns the source `agents`.
+    #[cfg(feature = "forward")]
+    #[doc(hidden)]
+    pub fn agents_source(&self) -> Option<&ConfiguredSource> {
+        self.sources.iter().find(|source| source.agents.is_some())
+    }
+
     /// Returns the separate server of the source `agents`, if it has `listen`. The program has to run it.
     #[cfg(feature = "forward")]
     #[doc(hidden)]
     pub fn node_listener(&self) -> Option<&crate::NodeListener> {
-        self.sources.iter().find_map(|source| source.node_listener.as_ref())
+        self.agents_source()?.node_listener.as_ref()
     }
 
     /// Returns the integrations whose `source` names `logs`, if no source may read logs.
     #[doc(hidden)]
     pub fn integrations_without_logs(&self) -> impl Iterator<Item = &Integration> {
-        let has_logs = self.sources.iter().any(ConfiguredSource::may_read_logs);
+        let has_logs = self.sources.iter().any(|source| source.may_read_logs);
         self.integrations.iter().filter(move |one| one.names_logs && !has_logs).map(PlannedIntegration::integration)
     }
 

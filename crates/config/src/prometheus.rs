@@ -89,7 +89,7 @@ pub(crate) fn register(registry: Registry) -> Registry {
 
 fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let source = Prometheus::new(settings(section)?).map_err(|error| refuse_setting(section, &error))?;
-    let mut configured = ConfiguredSource::new(source.clone());
+    let mut configured = ConfiguredSource::new(source.clone()).without_logs();
     configured.has_targets = true;
     configured.has_coverage = true;
     configured.prometheus = Some(source.clone());

@@ -16,6 +16,7 @@ pub struct ConfiguredSource {
     pub(crate) measure_interval: Option<Duration>,
     pub(crate) round_interval: Option<Duration>,
     pub(crate) measured: Vec<Resource>,
+    pub(crate) may_read_logs: bool,
     pub(crate) has_kurrentdb_logs: bool,
     /// Whether the resources are targets of the source `prometheus`.
     pub(crate) has_targets: bool,
@@ -60,6 +61,7 @@ impl ConfiguredSource {
             measure_interval: None,
             round_interval: None,
             measured: Vec::new(),
+            may_read_logs: true,
             has_kurrentdb_logs: false,
             has_targets: false,
             has_node_agents: false,
@@ -296,9 +298,11 @@ impl ConfiguredSource {
         &self.measured
     }
 
-    /// Returns false for the built-in sources without log lines. The reporter of a node agent has no type.
-    pub(crate) fn may_read_logs(&self) -> bool {
-        !matches!(&*self.kind, "" | "check" | "host" | "kurrentdb" | "prometheus")
+    /// Declares that the source never submits log lines.
+    #[allow(dead_code, reason = "only optional sources call it")]
+    pub(crate) fn without_logs(mut self) -> Self {
+        self.may_read_logs = false;
+        self
     }
 
     /// Returns the resources that the configuration names.

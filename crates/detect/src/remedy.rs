@@ -177,7 +177,7 @@ pub(crate) fn plain_name(name: &str) -> String {
 
 /// Quotes `text` if a shell would interpret it. The result can be part of a code span.
 pub fn shell_word(text: &str) -> String {
-    if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
+    if !text.is_empty() && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
         return text.to_owned();
     }
     // A backtick or a line break would end the code inside the quotes, and messages omit control characters.
@@ -225,6 +225,7 @@ mod tests {
 
     #[test]
     fn a_name_cannot_end_or_start_code() {
+        assert_eq!(shell_word(""), "''");
         assert_eq!(shell_word("/a`; reboot; `'\\\n"), r"$'/a\140; reboot; \140\047\134\012'");
         let remedy = Remedy::command(|target| format!("On {}: `du {}`", target.node(), target.part().expect("a part")));
         assert_eq!(&*remedy.text_for(&node("`a`").with_part("/`b")), r"On node 'a': `du $'/\140b'`");

@@ -158,11 +158,15 @@ async fn agent_alerts_without_its_server_for_nodes_and_starts_it_later() {
     central.init();
     let key = central.read("node-agents.key");
     central.site.write("node-agents.key", "");
-    assert_contains(&central.site.fail(&["check"]), &["`tls_key` of source `agents`"]);
+    assert_contains(&central.site.fail(&["check"]), &["source `agents`: ", "node-agents.key"]);
     let agent = central.site.start();
     wait_until("the alert", || agent.output().contains("Node agents cannot report")).await;
     central.site.write("node-agents.key", key);
     wait_until("the recovery", || agent.output().contains("All settings are usable")).await;
+
+    // As for `[status]`, a reload refuses files with which the next start would fail.
+    central.site.write("node-agents.key", "");
+    assert_contains(&central.site.fail(&["reload"]), &["not reloaded", "source `agents`: ", "node-agents.key"]);
     assert!(central.accepts_node());
     agent.stop().await;
 }

@@ -26,6 +26,7 @@ use crate::report::summary;
 use crate::run::configuration::Configuration;
 use crate::run::requests::Request;
 use crate::run::session::or_stopped;
+use crate::run::socket::ServerKind;
 use crate::run::stop::Stop;
 use crate::run::{certificate, control, shard};
 
@@ -35,9 +36,8 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let configuration = Configuration::read(args.file(), &context.registry)?;
     let plan = &configuration.plan;
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
-    let tls = certificate::read(plan)?;
-    certificate::check_expiry(tls.as_ref())?;
-    certificate::read_for_nodes(plan)?;
+    let tls = certificate::read_valid(ServerKind::Status, plan)?;
+    certificate::read_valid(ServerKind::NodeAgents, plan)?;
     plan.shared_state().map(shard::check).transpose()?;
     let detail = if args.verbose { summary::Detail::Severities } else { summary::Detail::Changed };
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, detail));

@@ -27,7 +27,7 @@ pub(crate) async fn run(args: MetricsArgs, context: &Context) -> Result<String, 
         let file = escape(&configuration.name()).into_owned();
         return Err(Failure::Usage(format!("{file} has no source of metrics; add one, such as `type = \"host\"`")));
     }
-    if configuration.plan.sources().iter().any(|source| source.agents().is_some()) {
+    if configuration.plan.agents_source().is_some() {
         context.screen.print("note: to list the metrics of a node agent, run this command on its node\n".to_owned());
     }
     let pattern = args.pattern.as_deref().unwrap_or_default();

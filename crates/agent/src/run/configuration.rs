@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::routing::Catalog;
 use tidegate::router::{Integration, RouterBuilder};
 use tidegate::sinks::console::escape;
-use tidegate::status::{Bound, Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
+use tidegate::status::{Notifications, Status, StatusPage, Tls};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
@@ -25,13 +24,13 @@ use crate::program::PROGRAM;
 use crate::report::summary;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::integrations::{Created, Integrations};
-use crate::run::node_server::NodeSocket;
-use crate::run::reload::{self, Listener, Reloader};
+use crate::run::reload::{self, Reloader};
 use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
+use crate::run::socket::{ServerKind, Sockets};
 use crate::run::stores::Stores;
-use crate::run::unusable::{ServerKind, Unusable};
+use crate::run::unusable::Unusable;
 use crate::run::{certificate, changes, flags, threads};
 
 pub(crate) struct Configuration {
@@ -207,13 +206,13 @@ impl Configuration {
         summary::detectors_and_integrations(&mut text, &self.plan, summary::Detail::Changed);
         let components = summary::components(&self.plan, summary::Detail::All);
         let warnings = summary::warnings(&self.plan);
-        let tls = match certificate::read(&self.plan) {
+        let tls = match certificate::read(ServerKind::Status, &self.plan) {
             // A single agent runs without its server, and its session reports the cause.
             Err(_) if self.plan.shared_state().is_none() => None,
             tls => tls?,
         };
         // An expired certificate must not stop the alerts.
-        if let Err(failure) = certificate::check_expiry(tls.as_ref()) {
+        if let Err(failure) = certificate::check_expiry(ServerKind::Status, tls.as_ref()) {
             tracing::warn!("{failure}");
         }
         let server_summary = summary::Server::new(&self.plan, tls.as_ref());
@@ -227,10 +226,10 @@ impl Configuration {
         self.file.iter().for_each(|file| integrations.configure(file));
         let mut reloader = Reloader::new(self.file, storage, stores.clone(), tests, integrations, tls.clone(), context);
         let first = first(&mut reloader, self.plan).await?;
-        if let Some(address) = reloader.address() {
+        if let Some(address) = reloader.sockets().status.address() {
             server_summary.describe(&mut text, address);
         }
-        summary::node_agents(&mut text, reloader.node_address());
+        summary::node_agents(&mut text, reloader.sockets().nodes.address());
         let dir = stores.dir();
         summary::state(&mut text, dir, shared_state.as_ref());
         if shared_state.is_some() {
@@ -260,7 +259,7 @@ fn with_heartbeats(notifications: Notifications, plan: &Plan) -> Notifications {
 
 /// Connects the source `agents` to its route.
 fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications {
-    let Some((agents, token)) = plan.sources().iter().find_map(ConfiguredSource::agents) else { return notifications };
+    let Some((agents, token)) = plan.agents_source().and_then(ConfiguredSource::agents) else { return notifications };
     let agents = agents.clone();
     notifications.with_node_agents(token.clone(), move |body| {
         let agents = agents.clone();
@@ -274,59 +273,19 @@ fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications 
     })
 }
 
-/// How the HTTP server accepts connections.
-pub(crate) struct Socket<'a> {
-    /// The listener of the present server, which is reused if the address is the same.
-    pub(crate) former: Option<&'a Listener>,
-    /// The certificate, if it has been read.
-    pub(crate) tls: Option<Tls>,
-    /// Whether the session runs without a server if the certificate or the address is unusable.
-    pub(crate) is_optional: bool,
-    /// The present socket of the server for node agents.
-    pub(crate) nodes: &'a NodeSocket,
-}
-
-/// Listens at `address`, with the `former` listener if it has this address.
-pub(super) async fn bind(
-    server: ServerKind,
-    status: Status,
-    address: SocketAddr,
-    former: Option<&Listener>,
-) -> Result<Bound, Unusable> {
-    let bound = match former.filter(|(former, _)| *former == address) {
-        Some((_, listener)) => status.with_listener(Arc::clone(listener)),
-        None => status.bind(address).await,
-    };
-    bound.map_err(|error| Unusable::Address {
-        server,
-        address,
-        cause: bind_failure(&error, address, former).to_string(),
-    })
-}
-
-/// Describes why a server cannot listen at `address`. A reload keeps the `former` listener until the new server starts.
-pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Option<&Listener>) -> Failure {
-    let is_own_port = |(_, former): &Listener| former.local_addr().is_ok_and(|own| own.port() == address.port());
-    if error.kind() == StatusErrorKind::InUse && former.is_some_and(is_own_port) {
-        return Failure::Failed(format!("`listen` has changed to {address}; restart {PROGRAM} to apply it"));
-    }
-    Failure::failed(error)
-}
-
-/// Builds the router with its HTTP server. `extend` adds the parts that only this session has.
+/// Builds the router with its HTTP servers. `extend` adds the parts that only this session has.
 pub(crate) async fn build(
     plan: Plan,
     stores: &Stores,
-    Socket { former, tls, is_optional, nodes }: Socket<'_>,
+    sockets: &mut Sockets,
     tests: &ScheduledTests,
     managed: &Integrations,
     reloads: mpsc::Sender<reload::Request>,
     extend: impl FnOnce(RouterBuilder) -> RouterBuilder,
 ) -> Result<Session, Failure> {
-    let (address, token) = (plan.status(), plan.intake_token().cloned());
+    let token = plan.intake_token().cloned();
     let mut unusable: Vec<_> = plan.unreadable().iter().cloned().map(Unusable::Unreadable).collect();
-    // A server with a configured certificate must never use plain HTTP.
-    let tls = if tls.is_some() { Ok(tls) } else { certificate::load(&plan) };
+    let (for_status, for_nodes) = (sockets.status.settings(&plan), sockets.nodes.settings(&plan));
     let catalog = Arc::clone(plan.catalog());
     let page = status_page(&plan).with_catalog(Arc::clone(&catalog));
     let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
@@ -335,7 +294,6 @@ pub(crate) async fn build(
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
-    let node_listener = plan.node_listener().cloned();
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
@@ -349,19 +307,9 @@ pub(crate) async fn build(
         router = router.with_sink_runtime(runtime);
     }
     let router = stores.attach(extend(router)).build().map_err(|error| Failure::failed(&error))?;
-    let (mut node_server, mut node_socket) = (None, NodeSocket::default());
-    if let Some(settings) = node_listener {
-        match nodes.serve(settings, router.handle(), notifications.clone()).await {
-            Ok((bound, socket)) => (node_server, node_socket) = (Some(bound), socket),
-            Err(setting) if nodes.is_optional => {
-                node_socket.is_optional = true;
-                unusable.push(setting);
-            }
-            Err(setting) => return Err(Failure::Failed(setting.to_string())),
-        }
-    }
-    let (mut server, mut listener) = (None, None);
-    if let Some(address) = address {
+    let create = |tls: Option<Tls>| Some(Status::for_node_agents(router.handle(), notifications.clone(), tls?));
+    let node_server = sockets.nodes.serve(for_nodes, &mut unusable, create).await?;
+    let create = |tls: Option<Tls>| {
         let notifications = token.into_iter().fold(notifications, Notifications::with_token);
         // Any name of an alert is a valid kind.
         let page = if accepts_alerts { page } else { page.with_issue_kinds(kinds) };
@@ -370,20 +318,9 @@ pub(crate) async fn build(
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
         let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
-        let bound = match tls.clone() {
-            Ok(Some(tls)) => bind(ServerKind::Status, status.with_tls(tls), address, former).await,
-            Ok(None) => bind(ServerKind::Status, status, address, former).await,
-            Err(setting) => Err(setting),
-        };
-        match bound {
-            Ok(bound) => {
-                listener = Some((address, bound.listener()));
-                server = Some(bound);
-            }
-            Err(setting) if is_optional => unusable.push(setting),
-            Err(setting) => return Err(Failure::Failed(setting.cause().to_owned())),
-        }
-    }
+        Some(tls.into_iter().fold(status, Status::with_tls))
+    };
+    let server = sockets.status.serve(for_status, &mut unusable, create).await?;
     let tools = match stores {
         Stores::Disk(_, state) | Stores::Shared(_, state, _) => Some(Arc::new(Tools {
             registry: registry.clone(),
@@ -397,19 +334,7 @@ pub(crate) async fn build(
         })),
         Stores::Memory(..) => None,
     };
-    let tls = tls.unwrap_or_default();
-    Ok(Session {
-        router,
-        server,
-        listener,
-        tls,
-        node_server,
-        node_socket,
-        heartbeat,
-        tools,
-        deleted: Vec::new(),
-        unusable,
-    })
+    Ok(Session { router, server, node_server, heartbeat, tools, deleted: Vec::new(), unusable })
 }
 
 /// Returns the access to the status page, and its manual.

@@ -6,7 +6,6 @@ mod roles;
 
 use std::fmt::Write as _;
 use std::future::pending;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use tidegate::router::{Handle, RouterBuilder, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 use tidegate::store::{Space, StateStore as _};
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -28,19 +26,19 @@ use crate::program::PROGRAM;
 use crate::report::readings::Readings;
 use crate::report::routing::RoutingReport;
 use crate::report::summary;
-use crate::run::configuration::{ConfigFile, Configuration, Socket, build};
+use crate::run::changes;
+use crate::run::configuration::{ConfigFile, Configuration, build};
 use crate::run::control::{self, Responder, Response};
 use crate::run::file_watch::FileWatch;
 use crate::run::integrations::Integrations;
-use crate::run::node_server::NodeSocket;
 use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
 use crate::run::shard::Term;
+use crate::run::socket::Sockets;
 use crate::run::stop::Stop;
 use crate::run::stores::Stores;
 use crate::run::unusable::{self, Unusable};
-use crate::run::{certificate, changes};
 
 /// The time until a change by the integrations API is applied. Clients send several changes and then read them, which a new
 /// session would interrupt.
@@ -121,9 +119,6 @@ async fn send(reloads: &mpsc::Sender<Request>, is_http: bool) -> Response {
     result.await.map_err(|_| stopped())?
 }
 
-/// The configured address of the HTTP server, and its listener.
-pub(crate) type Listener = (SocketAddr, Arc<TcpListener>);
-
 /// Reloads the configuration. Holds everything that stays open meanwhile.
 pub(crate) struct Reloader {
     /// The file in use; `None` for the default configuration.
@@ -133,14 +128,9 @@ pub(crate) struct Reloader {
     stores: Stores,
     tests: ScheduledTests,
     integrations: Integrations,
-    listener: Option<Listener>,
-    /// The certificate in use.
-    tls: Option<Tls>,
-    node_socket: NodeSocket,
+    sockets: Sockets,
     /// The settings that the present session runs without.
     unusable: Vec<Unusable>,
-    /// Whether the next session may run without its HTTP server: a reload must not stop a working one.
-    is_server_optional: bool,
     /// Answers requests on the control socket.
     responder: watch::Sender<Responder>,
     /// `None` for a single agent.
@@ -175,11 +165,8 @@ impl Reloader {
             stores,
             tests,
             integrations,
-            listener: None,
-            tls,
-            node_socket: NodeSocket::default(),
+            sockets: Sockets::new(tls),
             unusable: Vec::new(),
-            is_server_optional: false,
             responder: watch::Sender::new(Responder::Starting),
             membership: None,
             term: None,
@@ -190,19 +177,13 @@ impl Reloader {
 
     /// Builds the session at the start of a single agent.
     pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
-        self.is_server_optional = self.file.is_some();
-        self.node_socket.is_optional = true;
-        self.session(plan, self.tls.clone(), readings.map(|report| Addition::Report(Box::new(report)))).await
+        self.sockets.status.is_optional = self.file.is_some();
+        self.sockets.nodes.is_optional = true;
+        self.session(plan, self.sockets.clone(), readings.map(|report| Addition::Report(Box::new(report)))).await
     }
 
-    /// Returns the address at which the HTTP server listens.
-    pub(crate) fn address(&self) -> Option<SocketAddr> {
-        self.listener.as_ref()?.1.local_addr().ok()
-    }
-
-    /// Returns the address of the separate server for node agents.
-    pub(crate) fn node_address(&self) -> Option<SocketAddr> {
-        self.node_socket.address()
+    pub(crate) fn sockets(&self) -> &Sockets {
+        &self.sockets
     }
 
     pub(crate) fn has_shard(&self) -> bool {
@@ -284,17 +265,9 @@ impl Reloader {
             return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
         }
         let has_same_faults = file.unreadable == before.unreadable;
-        let tls = if self.is_server_optional {
-            None // the next session reads the certificate
-        } else if cause.reads_files() {
-            certificate::read(&plan)?
-        } else {
-            self.tls.clone()
-        };
-        let is_renewed = tls != self.tls;
-        if is_renewed {
-            certificate::check_expiry(tls.as_ref())?;
-        }
+        let sockets =
+            if cause.reads_files() { self.sockets.with_certificates_of(&plan)? } else { self.sockets.clone() };
+        let renewed = sockets.renewed_since(&self.sockets);
         let components = summary::components(&plan, summary::Detail::All);
         let (plan, routing) = describe_routing(handle, before, plan).await?;
         let schedule = schedule(&plan);
@@ -306,7 +279,7 @@ impl Reloader {
         }
         // A secret file can change without its section.
         let new_addresses = file.new_addresses_since(self.file.as_ref().unwrap_or(&file));
-        let stays = is_live(&changed) && !is_renewed && new_addresses.is_empty() && has_same_faults;
+        let stays = is_live(&changed) && renewed.is_empty() && new_addresses.is_empty() && has_same_faults;
         let session = if stays && self.apply(handle, &plan, &changed, &mut applied).await {
             if ends_takeover {
                 handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
@@ -317,7 +290,7 @@ impl Reloader {
             // `apply` may have failed because of a store.
             let session = async {
                 check_stores(handle, self.term.as_ref()).await?;
-                self.session(plan, tls, Some(Addition::Inherited(handle.readings().clone()))).await
+                self.session(plan, sockets, Some(Addition::Inherited(handle.readings().clone()))).await
             };
             let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
             Some(Session { deleted, ..session })
@@ -335,7 +308,9 @@ impl Reloader {
             // Writing to a String cannot fail.
             let _ = writeln!(text, "  integration {name} has another key or URL, so it receives the open issues again");
         }
-        summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
+        for tls in &renewed {
+            summary::certificate(&mut text, tls.as_ref());
+        }
         text.push_str(&routing);
         self.integrations.configure(&file);
         self.file = Some(file);
@@ -405,27 +380,24 @@ impl Reloader {
     }
 
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
-    async fn session(&mut self, plan: Plan, tls: Option<Tls>, addition: Option<Addition>) -> Result<Session, Failure> {
+    async fn session(
+        &mut self,
+        plan: Plan,
+        mut sockets: Sockets,
+        addition: Option<Addition>,
+    ) -> Result<Session, Failure> {
         let stores = self.stores.during(self.term.as_ref());
-        let socket = Socket {
-            former: self.listener.as_ref(),
-            tls,
-            is_optional: self.is_server_optional,
-            nodes: &self.node_socket,
-        };
         let membership = self.membership_for(&plan);
         let extend = move |router: RouterBuilder| match addition {
             Some(Addition::Report(report)) => router.with_detector(*report),
             Some(Addition::Inherited(readings)) => router.with_readings(readings),
             None => router,
         };
-        let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), extend).await?;
+        let session =
+            build(plan, &stores, &mut sockets, &self.tests, &self.integrations, self.requests(), extend).await?;
         self.set_membership(membership);
-        self.listener.clone_from(&session.listener);
-        self.tls.clone_from(&session.tls);
-        self.node_socket.clone_from(&session.node_socket);
+        self.sockets = sockets;
         self.unusable.clone_from(&session.unusable);
-        self.is_server_optional = self.unusable.iter().any(Unusable::stops_server);
         if let Some(tools) = &session.tools {
             self.responder.send_replace(Responder::Router(Arc::clone(tools)));
         }

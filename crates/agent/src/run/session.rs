@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tidegate::router::{Handle, Integration, Leftover, Router, RouterError, Snapshot};
 use tidegate::sinks::console::{Screen, escape};
-use tidegate::status::{Bound, Tls};
+use tidegate::status::Bound;
 use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle, JoinSet};
 use tokio::time::timeout;
@@ -17,8 +17,6 @@ use tokio::time::timeout;
 use crate::failure::{Failure, chain};
 use crate::report::status::problem;
 use crate::run::heartbeat::Heartbeat;
-use crate::run::node_server::NodeSocket;
-use crate::run::reload::Listener;
 use crate::run::requests::Tools;
 use crate::run::requests::close::close_deleted;
 use crate::run::stop::Stop;
@@ -41,13 +39,8 @@ pub(crate) struct Session {
     pub(crate) router: Router,
     /// The HTTP server.
     pub(crate) server: Option<Bound>,
-    /// The listener of the server, for the next session.
-    pub(crate) listener: Option<Listener>,
-    /// The certificate of the server.
-    pub(crate) tls: Option<Tls>,
-    /// The separate server for node agents, and its socket for the next session.
+    /// The separate server for node agents.
     pub(crate) node_server: Option<Bound>,
-    pub(crate) node_socket: NodeSocket,
     /// Runs until the session is stopped.
     pub(crate) heartbeat: Option<Heartbeat>,
     /// The tools for the stored state; `None` if it is in memory.

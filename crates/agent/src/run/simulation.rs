@@ -10,7 +10,6 @@ use tidegate::status::{Status, StatusPage};
 
 use crate::failure::Failure;
 use crate::run::configuration::status_page;
-use crate::run::node_server::NodeSocket;
 use crate::run::session::Session;
 
 /// The status page of a simulation.
@@ -48,10 +47,7 @@ pub(crate) async fn session(router: RouterBuilder, page: Option<Page>) -> Result
     Ok(Session {
         router,
         server,
-        listener: None,
-        tls: None,
         node_server: None,
-        node_socket: NodeSocket::default(),
         heartbeat: None,
         tools: None,
         deleted: Vec::new(),

@@ -20,6 +20,7 @@ use tidegate::status::Tls;
 use tokio::time::sleep;
 
 use crate::program::PROGRAM;
+use crate::run::socket::ServerKind;
 
 /// A valid setting that the environment does not support at present.
 #[derive(Clone)]
@@ -27,13 +28,6 @@ pub(crate) enum Unusable {
     Unreadable(UnreadableSetting),
     Certificate { server: ServerKind, certificate: PathBuf, key: PathBuf, cause: String },
     Address { server: ServerKind, address: SocketAddr, cause: String },
-}
-
-/// The HTTP servers of the agent.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ServerKind {
-    Status,
-    NodeAgents,
 }
 
 impl ServerKind {
@@ -53,11 +47,6 @@ impl ServerKind {
 }
 
 impl Unusable {
-    /// Returns whether the server of `[status]` is off because of it.
-    pub(crate) fn stops_server(&self) -> bool {
-        matches!(self, Self::Certificate { server, .. } | Self::Address { server, .. } if *server == ServerKind::Status)
-    }
-
     pub(crate) fn cause(&self) -> &str {
         match self {
             Self::Unreadable(setting) => &setting.cause,

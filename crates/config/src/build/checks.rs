@@ -32,7 +32,7 @@ fn check(section: &Section<'_>, named: &mut NamedDetectors) -> Option<Configured
     let check = tidegate_source_checks::Check::new(alert, &section.parse().ok()?);
     let check = check.map_err(|error| crate::service::refuse_setting(section, &error)).ok()?;
     section.set_rule(check.rule());
-    let mut source = ConfiguredSource::new(check.clone()).with_resources([check.resource().clone()]);
+    let mut source = ConfiguredSource::new(check.clone()).without_logs().with_resources([check.resource().clone()]);
     named.add(section, Box::new(check.detector()), Some(source.source().name().to_owned()));
     source.kind.clone_from(&section.kind);
     source.check = Some(check.clone());

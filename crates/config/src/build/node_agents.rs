@@ -41,7 +41,7 @@ impl Builder<'_> {
             }
             watched.push(source);
         }
-        watched.push(ConfiguredSource::new(reporter));
+        watched.push(ConfiguredSource::new(reporter).without_logs());
         watched
     }
 

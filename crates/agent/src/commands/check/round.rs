@@ -84,7 +84,7 @@ impl Round {
         for result in results {
             let has_failed = match &result {
                 Measured::Gap(gap) => {
-                    self.gaps.entry(source.clone()).or_default().insert(gap.line());
+                    self.gaps.entry(source.clone()).or_default().insert(gap.text());
                     gap.resource.part.as_deref() == Some(METRICS_PART)
                 }
                 Measured::Missing(_) => true,
@@ -97,7 +97,7 @@ impl Round {
 
     /// Returns whether it has read all data of the agent.
     fn is_complete(&self, plan: &Plan) -> bool {
-        self.failing.is_empty() && plan.sources().iter().all(|source| source.agents().is_none())
+        self.failing.is_empty() && plan.agents_source().is_none()
     }
 
     /// Returns the warnings about the overrides that `earlier` warnings do not name.
@@ -118,7 +118,7 @@ impl Round {
     pub(super) fn coverage(&mut self, plan: &Plan, verbose: bool) -> String {
         self.coverage.tick(SystemClock::new().now(), |_| false);
         let text = self.errors.clone() + &describe(&self.coverage.list(), verbose, "--verbose");
-        if plan.sources().iter().any(|source| source.agents().is_some()) {
+        if plan.agents_source().is_some() {
             return format!(
                 "The coverage below leaves out the data of node agents: the load, memory, disks and logs of their nodes. \
                  `{PROGRAM} status --all` has the complete coverage.\n{text}"

@@ -35,7 +35,7 @@ impl Series {
             counts,
             names: BTreeSet::new(),
             has_includes,
-            has_node_agents: plan.sources().iter().any(|source| source.agents().is_some()),
+            has_node_agents: plan.agents_source().is_some(),
             ratios: Ratios::standard(),
             essentials: Essentials::default(),
         }

@@ -13,10 +13,11 @@ use std::path::Path;
 use tidegate::config::{Config, ConfiguredSource, Plan, Registry};
 use tidegate::detect::internal::shell_word;
 use tidegate::event::Presence;
+use tidegate::http::is_loopback;
 use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::KurrentDb;
 
-use self::address::{Address, is_loopback};
+use self::address::Address;
 use self::changes::Changes;
 use self::node::{DIRECTORY, Node};
 use self::owner::Owner;
@@ -88,7 +89,7 @@ fn next_steps(plan: &Plan, path: &str, address: &Address, nodes: &[Node], is_run
     ];
     steps.extend((!is_running).then(|| format!("start or restart the agent with {path}")));
     steps.extend(nodes.iter().map(Node::commands));
-    let listed = agents(plan).map(ConfiguredSource::measured).unwrap_or_default();
+    let listed = plan.agents_source().map(ConfiguredSource::measured).unwrap_or_default();
     let missing = entries(nodes.iter().filter(|node| !listed.contains(&node.resource())));
     if !missing.is_empty() {
         let sudo = if std::env::var_os("SUDO_UID").is_some() { "sudo " } else { "" };
@@ -101,7 +102,7 @@ fn next_steps(plan: &Plan, path: &str, address: &Address, nodes: &[Node], is_run
 
 /// Leaves out the removed nodes, and those that the central agent measures itself. Returns a line for each of the latter.
 fn skip_unneeded(nodes: &mut Vec<Node>, plan: &Plan) -> String {
-    let forwarded = agents(plan).and_then(ConfiguredSource::agents);
+    let forwarded = plan.agents_source().and_then(ConfiguredSource::agents);
     nodes.retain(|node| !forwarded.is_some_and(|(agents, _)| agents.is_removed(&node.resource())));
     let own = || plan.sources().iter().filter(|source| source.agents().is_none());
     let local = nodes.extract_if(.., |node| own().any(|source| source.measured().contains(&node.resource())));
@@ -130,14 +131,10 @@ fn read(file: &Path, registry: &Registry) -> Result<Plan, Failure> {
         return refuse(&format!("has `[shared_state]`, so {BY_HAND}"));
     }
     let plan = config.build_degraded(registry).map_err(Failure::Config)?;
-    if agents(&plan).is_some() && plan.node_listener().is_none() {
+    if plan.agents_source().is_some() && plan.node_listener().is_none() {
         return refuse(&format!("has a source `agents` without `listen`, so {BY_HAND}"));
     }
     Ok(plan)
-}
-
-fn agents(plan: &Plan) -> Option<&ConfiguredSource> {
-    plan.sources().iter().find(|source| source.agents().is_some())
 }
 
 fn cluster_name(cluster: &KurrentDb) -> &str {

@@ -14,13 +14,12 @@ use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::failure::Failure;
 use crate::report::routing::RoutingReport;
 use crate::report::summary;
-use crate::run::configuration::bind_failure;
+use crate::run::changes;
 use crate::run::control::Responder;
 use crate::run::integrations::Integrations;
 use crate::run::scheduled_tests::schedule;
 use crate::run::session::Session;
 use crate::run::shard::{Member, Recipients, Term};
-use crate::run::{certificate, changes};
 
 /// The settings of a standby, to which the agent returns after each term.
 pub(super) struct Membership {
@@ -66,7 +65,7 @@ impl Reloader {
         let (file, plan) = self.read(Cause::Takeover)?;
         self.term = Some(term);
         self.tests.replace(schedule(&plan));
-        let session = self.session(plan, self.tls.clone(), None).await?;
+        let session = self.session(plan, self.sockets.clone(), None).await?;
         self.integrations.configure(&file);
         self.file = Some(file);
         Ok(session)
@@ -77,12 +76,14 @@ impl Reloader {
         self.term = None;
         self.tests.unshare();
         self.integrations.unshare();
-        let (Some(Membership { member, alerts, .. }), Some((_, listener))) = (&self.membership, &self.listener) else {
+        let (Some(Membership { member, alerts, .. }), Some((_, listener))) =
+            (&self.membership, &self.sockets.status.listener)
+        else {
             return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
         };
         self.responder.send_replace(Responder::Standby(Arc::clone(member)));
         let server = alerts.clone().into_iter().fold(Standby::new(member.peers.clone()), Standby::with_alerts);
-        let server = self.tls.clone().into_iter().fold(server, Standby::with_tls);
+        let server = self.sockets.status.tls.clone().into_iter().fold(server, Standby::with_tls);
         server.with_listener(Arc::clone(listener)).map_err(|error| Failure::failed(&error))
     }
 
@@ -136,11 +137,7 @@ impl Reloader {
         let changed = self.file.as_ref().map(|before| file.changes_since(before)).unwrap_or_default();
         let (plan, warnings) =
             RoutingReport::in_background(plan, |routing| routing.warnings(&FoundNames::new())).await?;
-        let tls = certificate::read(&plan)?;
-        let is_renewed = tls != self.tls;
-        if is_renewed {
-            certificate::check_expiry(tls.as_ref())?;
-        }
+        let sockets = self.sockets.with_certificates_of(&plan)?;
         if let Some(member) = self.membership.as_ref().map(|membership| Arc::clone(&membership.member)) {
             self.listen(&member, &plan).await?;
             self.set_membership(Some(Membership::new(member, &plan)));
@@ -148,20 +145,23 @@ impl Reloader {
         let title = format!("Reloaded {} on this standby", escape(&file.path.display().to_string()));
         let mut text =
             changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, summary::Detail::All));
-        summary::certificate(&mut text, tls.as_ref().filter(|_| is_renewed));
+        for tls in sockets.renewed_since(&self.sockets) {
+            summary::certificate(&mut text, tls.as_ref());
+        }
         text.push_str(&warnings);
         self.integrations.configure(&file);
-        (self.file, self.tls) = (Some(file), tls);
+        (self.file, self.sockets.status.tls) = (Some(file), sockets.status.tls);
         Ok((self.step_down()?, text))
     }
 
     /// Listens at the address of `plan`, unless it is the present one.
     async fn listen(&mut self, member: &Member, plan: &Plan) -> Result<(), Failure> {
-        let present = self.listener.as_ref().map(|(address, _)| *address);
+        let socket = &mut self.sockets.status;
+        let present = socket.listener.as_ref().map(|(address, _)| *address);
         let Some(address) = plan.status().filter(|address| present != Some(*address)) else { return Ok(()) };
         let bound = Standby::new(member.peers.clone()).bind(address).await;
-        let bound = bound.map_err(|error| bind_failure(&error, address, self.listener.as_ref()))?;
-        self.listener = Some((address, bound.listener()));
+        let bound = bound.map_err(|error| socket.bind_failure(&error, address))?;
+        socket.listener = Some((address, bound.listener()));
         Ok(())
     }
 }

@@ -47,10 +47,6 @@ impl Address {
     }
 }
 
-pub(super) fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
-}
-
 /// Returns the host and the port of `HOST[:PORT]`; `None` if it names no machine.
 pub(super) fn split(text: &str) -> Option<(&str, Option<u16>)> {
     let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']') && text.parse::<IpAddr>().is_err()) {

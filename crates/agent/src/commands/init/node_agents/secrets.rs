@@ -13,6 +13,7 @@ use super::changes::Changes;
 use super::owner::Owner;
 use crate::failure::Failure;
 use crate::run::certificate;
+use crate::run::socket::ServerKind;
 
 pub(super) const TOKEN_FILE: &str = "node-token";
 pub(super) const CERTIFICATE_FILE: &str = "node-agents.crt";
@@ -28,7 +29,7 @@ pub(super) fn create_missing(
     let [token, certificate, key] = [TOKEN_FILE, CERTIFICATE_FILE, KEY_FILE].map(|name| config.with_file_name(name));
     let mut files = Vec::new();
     let has_token =
-        plan.sources().iter().find_map(ConfiguredSource::agents).is_some_and(|(_, own)| own.reveal().is_ok());
+        plan.agents_source().and_then(ConfiguredSource::agents).is_some_and(|(_, own)| own.reveal().is_ok());
     if !has_token && !token.exists() {
         files.push((TOKEN_FILE, new_token()?));
     }
@@ -67,9 +68,9 @@ pub(super) struct Shared {
 impl Shared {
     /// Reads those of the source `agents`. Its certificate must be valid for `address`.
     pub(super) fn read(plan: &Plan, address: &Address) -> Result<Self, Failure> {
-        let agents = plan.sources().iter().find_map(ConfiguredSource::agents);
+        let agents = plan.agents_source().and_then(ConfiguredSource::agents);
         let (Some((_, token)), Some(listener), Some(tls)) =
-            (agents, plan.node_listener(), certificate::read_for_nodes(plan)?)
+            (agents, plan.node_listener(), certificate::read_valid(ServerKind::NodeAgents, plan)?)
         else {
             return Err(Failure::Failed("the source `agents` has no `listen`".to_owned()));
         };
