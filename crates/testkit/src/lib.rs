@@ -9,6 +9,7 @@
 //! | [`faults`] | sinks and stores that fail by script, seed or closure |
 //! | [`Crash`] | the end of a process at any await point, and its effect on the stores |
 //! | [`ManualClock`] | a clock that moves only when a test moves it |
+//! | `TokioClock` | a clock that follows tokio's paused time, for tests with a router; feature `server` or `acceptance` |
 //! | [`TestResponder`] | the router for the tests of a listener |
 //! | `mock` | [mockall](https://docs.rs/mockall) mocks of all traits; feature `mock`, enabled by default |
 //! | [`sample`] | events and deliveries |
@@ -156,6 +157,8 @@ mod attempts;
 mod crash;
 mod responder;
 mod shared;
+#[cfg(feature = "server")]
+mod tokio_clock;
 
 #[cfg(feature = "acceptance")]
 pub mod acceptance;
@@ -173,3 +176,5 @@ pub use responder::TestResponder;
 pub use tidegate_base::ManualClock;
 #[cfg(feature = "kurrentdb")]
 pub use tidegate_mock_kurrentdb as kurrentdb;
+#[cfg(feature = "server")]
+pub use tokio_clock::TokioClock;

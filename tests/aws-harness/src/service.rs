@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use chrono::{DateTime, TimeDelta, Utc};
 use http::{Request, Response};
 use tidegate_aws::AwsConnection;
-use tidegate_base::{Clock, Random, Secret};
+use tidegate_base::{Random, Secret};
 use tidegate_event::EventKind;
 use tidegate_router::{Handle, Health, Integration, Router, Subscription};
 use tidegate_sink::Sink;
 use tidegate_store::{MemoryLog, MemoryState, Space, StateStore};
 use tidegate_testkit::ManualClock;
+use tidegate_testkit::TokioClock;
 use tidegate_testkit::acceptance::{HttpMock, SinkTests, pass_idle_time};
 use tidegate_testkit::model::{CloudWatchService, LogsService};
 use tidegate_testkit::server::Server;
@@ -94,17 +94,6 @@ pub fn sink_tests<M: Mock, S: Sink + fmt::Debug + 'static>(
     SinkTests::new(mock, async |mock: M| serve(&mock).await, sink_for_url).with_secrets([SECRET, "s3cret"])
 }
 
-/// A clock that follows the paused time of tokio.
-#[derive(Debug, Clone, Copy)]
-pub struct SimulatedClock(pub Instant);
-
-impl Clock for SimulatedClock {
-    fn now(&self) -> DateTime<Utc> {
-        let start = DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026");
-        start + TimeDelta::from_std(self.0.elapsed()).expect("a short simulation")
-    }
-}
-
 /// The reply of a service to one request.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Reply {
@@ -140,7 +129,7 @@ pub struct Call {
 
 /// A router that delivers to a mock, in simulated time.
 pub struct Simulation<M> {
-    pub clock: SimulatedClock,
+    pub clock: TokioClock,
     pub calls: Arc<Mutex<Vec<Call>>>,
     pub mock: M,
     pub handle: Handle,
@@ -151,11 +140,11 @@ pub struct Simulation<M> {
 impl<M: Mock> Simulation<M> {
     /// Starts the router. `reply` returns the reply to a request by its number.
     pub fn new<S: Sink + 'static>(
-        mock: impl FnOnce(SimulatedClock) -> M,
+        mock: impl FnOnce(TokioClock) -> M,
         sink: fn(AwsConnection) -> S,
         reply: impl FnMut(usize, &Request<Bytes>) -> Reply + Send + 'static,
     ) -> Self {
-        let clock = SimulatedClock(Instant::now());
+        let clock = TokioClock::new();
         let mock = mock(clock);
         let calls = Arc::<Mutex<Vec<Call>>>::default();
         let (service, recorded, reply) = (mock.clone(), Arc::clone(&calls), Mutex::new(reply));

@@ -9,10 +9,11 @@ use tidegate_base::Clock;
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::Sample;
 use tidegate_router::{Mute, MuteMatcher, Selector};
+use tidegate_testkit::TokioClock;
 
 use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::MockSink;
-use crate::world::{LEVEL, Running, TokioClock, World, integration, resource, run, wait};
+use crate::world::{LEVEL, Running, World, integration, resource, run, wait};
 
 /// A machine whose clock is ahead by some seconds.
 #[derive(Clone)]

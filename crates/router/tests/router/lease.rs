@@ -13,12 +13,13 @@ use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate_event::{IssueKey, Severity, Signal};
 use tidegate_router::{Integration, Lease, Leftover, RouterBuilder, RouterError, RouterErrorKind};
 use tidegate_sink::sink_fn;
+use tidegate_testkit::TokioClock;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::mock_sink::MockSink;
 use crate::store_failures::publish;
-use crate::world::{Running, TokioClock, World, integration, issues_and_notifications, resource, run, settle, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, settle, wait};
 
 pub(crate) fn for_seconds(seconds: u64) -> Lease {
     Lease::Until(Instant::now() + Duration::from_secs(seconds))

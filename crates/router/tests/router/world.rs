@@ -1,30 +1,17 @@
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_event::{Event, EventKind, LogRecord, Notification, Resource, Sample, Signal};
 use tidegate_router::{Handle, Integration, Leftover, Router, RouterBuilder, RouterError, Subscription};
 use tidegate_sink::Sink;
 use tidegate_store::Space;
+use tidegate_testkit::TokioClock;
 use tidegate_testkit::acceptance::pass_time;
 use tokio::task::JoinHandle;
-use tokio::time::Instant;
 
 pub(crate) use crate::level::{LEVEL, Level};
 use crate::stores::{Log, State};
-
-/// A clock with the paused time of tokio, which advances only while all tasks wait.
-#[derive(Debug, Clone)]
-pub(crate) struct TokioClock {
-    start: Instant,
-}
-
-impl Clock for TokioClock {
-    fn now(&self) -> DateTime<Utc> {
-        let start = DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026");
-        start + TimeDelta::from_std(self.start.elapsed()).expect("a short test")
-    }
-}
 
 /// The stores and the clock, which outlive a router.
 #[derive(Clone)]
@@ -36,7 +23,7 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn new() -> Self {
-        let clock = TokioClock { start: Instant::now() };
+        let clock = TokioClock::new();
         Self { bulk: Log::default(), state: State::default(), clock }
     }
 
@@ -59,7 +46,7 @@ impl World {
 
     /// Returns the same machine, with its clock set back to the start of the test.
     pub(crate) fn set_back(&self) -> Self {
-        Self { clock: TokioClock { start: Instant::now() }, ..self.clone() }
+        Self { clock: TokioClock::new(), ..self.clone() }
     }
 
     pub(crate) fn now(&self) -> DateTime<Utc> {

@@ -5,16 +5,17 @@ use std::sync::Arc;
 use tidegate_router::Handle;
 use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_store::{MemoryLog, MemoryState};
+use tidegate_testkit::TokioClock;
 use tokio::task::JoinHandle;
 
-use crate::console::{Events, ScriptedClock, router};
+use crate::console::{Events, router};
 use crate::world::World;
 
 pub(crate) struct Agent {
     pub(crate) source: KurrentDb,
     /// The alerts that it has sent.
     pub(crate) events: Events,
-    clock: ScriptedClock,
+    clock: TokioClock,
     bulk: Arc<MemoryLog>,
     state: Arc<MemoryState>,
     running: Option<(Handle, JoinHandle<()>)>,
@@ -25,7 +26,7 @@ impl Agent {
         Self::with_source(world.source(), world.clock)
     }
 
-    pub(crate) fn with_source(source: KurrentDb, clock: ScriptedClock) -> Self {
+    pub(crate) fn with_source(source: KurrentDb, clock: TokioClock) -> Self {
         Self {
             source,
             events: Events::default(),

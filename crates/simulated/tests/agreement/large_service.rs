@@ -7,10 +7,10 @@ use tidegate_event::IssueEvent;
 use tidegate_mock_kurrentdb::Cluster;
 use tidegate_mock_kurrentdb::workload::Group;
 use tidegate_source_kurrentdb::KurrentDb;
-use tokio::time::{Instant, sleep};
+use tidegate_testkit::TokioClock;
+use tokio::time::sleep;
 
 use crate::agent::Agent;
-use crate::console::ScriptedClock;
 
 const TICK: Duration = Duration::from_secs(1);
 
@@ -27,7 +27,7 @@ async fn assert_one_alert(streams: usize, timeout: u32, throws: bool) {
     cluster.keep_monitored_metrics();
     let group = |index| Group::new(format!("tenant-{index}").leak(), "billing", 0.0);
     cluster.workload(|workload| workload.groups = (0..streams).map(group).collect());
-    let (nodes, clock) = (cluster.serve().await.expect("a free port"), ScriptedClock(cluster.now(), Instant::now()));
+    let (nodes, clock) = (cluster.serve().await.expect("a free port"), TokioClock::starting_at(cluster.now()));
     let source = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_clock(clock);
     let mut agent = Agent::with_source(source.build().expect("valid settings"), clock);
     agent.start();

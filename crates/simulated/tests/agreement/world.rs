@@ -9,10 +9,10 @@ use serde_json::Value;
 use tidegate_base::{Random, Secret};
 use tidegate_mock_kurrentdb::{Cluster, Nodes};
 use tidegate_source_kurrentdb::KurrentDb;
+use tidegate_testkit::TokioClock;
 use tokio::net::TcpListener;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
-use crate::console::ScriptedClock;
 use crate::plan::{Addresses, Plan, Rights, Step};
 use crate::service::{forward, own_network};
 
@@ -24,7 +24,7 @@ const TICK: Duration = Duration::from_millis(500);
 pub(crate) struct World {
     pub(crate) plan: Plan,
     pub(crate) cluster: Cluster,
-    pub(crate) clock: ScriptedClock,
+    pub(crate) clock: TokioClock,
     pub(crate) hung: BTreeSet<usize>,
     /// The nodes that have started during the history.
     pub(crate) restarted: BTreeSet<usize>,
@@ -63,7 +63,7 @@ impl World {
                 _ => {}
             }
         }
-        let clock = ScriptedClock(cluster.now(), Instant::now());
+        let clock = TokioClock::starting_at(cluster.now());
         let [hung, restarted, listed, seen_running] = Default::default();
         Self { plan: plan.clone(), cluster, clock, hung, restarted, listed, seen_running, hosts, _nodes: nodes }
     }

@@ -8,9 +8,10 @@ use tidegate_event::{IssueEvent, Notice};
 use tidegate_router::{Handle, RouterBuilder};
 use tidegate_simulated::Cluster;
 use tidegate_status::HealthReport;
-use tokio::time::{Instant, sleep, timeout};
+use tidegate_testkit::TokioClock;
+use tokio::time::{sleep, timeout};
 
-use crate::console::{Events, ScriptedClock, router, text};
+use crate::console::{Events, router, text};
 use crate::expected::Expected;
 use crate::incident::Incident;
 use crate::setup::{RECORDED, Setup};
@@ -38,7 +39,7 @@ pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (
     let setup = &expected.setup;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     let mut errors = Vec::new();
-    let check_verdict = async |handle: &Handle, clock: ScriptedClock| {
+    let check_verdict = async |handle: &Handle, clock: TokioClock| {
         let at = (clock.now() - incident.started).num_seconds();
         // The metrics begin with the recording, and each node needs a request.
         let Some(is_healthy) = expected.is_healthy_at(at).filter(|_| at as f64 > offset + 20.0) else { return };
@@ -80,9 +81,9 @@ async fn run_observed(
     setup: &Setup,
     start: f64,
     configure: impl FnOnce(RouterBuilder) -> RouterBuilder,
-    mut observe: impl AsyncFnMut(&Handle, ScriptedClock),
+    mut observe: impl AsyncFnMut(&Handle, TokioClock),
 ) -> Vec<IssueEvent> {
-    let clock = ScriptedClock(incident.started + Duration::from_secs_f64(start) - BEFORE, Instant::now());
+    let clock = TokioClock::starting_at(incident.started + Duration::from_secs_f64(start) - BEFORE);
     let recording = incident.recording_from(start, &setup.network());
     let cluster = Cluster::builder().with_cluster("orders").with_recording(recording);
     let started = incident.started;

@@ -16,11 +16,11 @@ use regex::Regex;
 use tidegate_simulated::{Cluster, Recording};
 use tidegate_source::Source as _;
 use tidegate_source_kurrentdb::{KurrentDb, StopCheck};
+use tidegate_testkit::TokioClock;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep_until};
 
 use self::oracle::Oracle;
-use crate::console::ScriptedClock;
 use crate::incident::Incident;
 use crate::service::{forward, own_network};
 use crate::setup::RECORDED;
@@ -87,7 +87,7 @@ async fn replay(oracle: &Oracle, discover: bool) -> Vec<Check> {
     let network = if discover { own_network() + "1" } else { RECORDED.to_owned() };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a free port");
     let seeds: Vec<SocketAddr> = if discover { vec![listener.local_addr().expect("an address")] } else { Vec::new() };
-    let clock = ScriptedClock(DateTime::from_timestamp(1_800_000_000, 0).expect("a date"), Instant::now());
+    let clock = TokioClock::starting_at(DateTime::from_timestamp(1_800_000_000, 0).expect("a date"));
     let cluster = Cluster::builder().with_recording(recording(oracle.name, &network)).with_speed(1.0).with_clock(clock);
     let cluster = cluster.with_discovery_from(seeds.clone()).build().expect("valid settings");
     let nodes = cluster.addresses().to_vec();

@@ -8,10 +8,11 @@ use tidegate_mock_kurrentdb::Cluster;
 use tidegate_router::Handle;
 use tidegate_source_kurrentdb::{Consumer, KurrentDb, KurrentDbBuilder};
 use tidegate_store::{MemoryLog, MemoryState};
+use tidegate_testkit::TokioClock;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use crate::console::{Events, ScriptedClock, router};
+use crate::console::{Events, router};
 use crate::day::{CORES, MEMORY};
 use crate::service::{forward, own_network};
 
@@ -23,7 +24,7 @@ pub(crate) struct Agent {
     /// The signals of other sources. They wait while the agent is stopped, like the lines in a log file.
     pub(crate) unread: Vec<Signal>,
     pub(crate) consumers: Vec<Consumer>,
-    clock: ScriptedClock,
+    clock: TokioClock,
     random: Random,
     discover: bool,
     expects_nodes: bool,
@@ -33,7 +34,7 @@ pub(crate) struct Agent {
 }
 
 impl Agent {
-    pub(crate) async fn new(seed: u32, cluster: &Cluster, clock: ScriptedClock) -> Self {
+    pub(crate) async fn new(seed: u32, cluster: &Cluster, clock: TokioClock) -> Self {
         for (number, nodes) in [(1, 1..=1), (2, 2..=2), (3, 3..=3), (ALL_NODES, 1..=3)] {
             let listener = TcpListener::bind(service(number)).await.expect("a free address");
             let cluster = cluster.clone();

@@ -8,10 +8,10 @@ use tidegate_base::{Clock as _, ManualClock, Random};
 use tidegate_event::IssueEvent;
 use tidegate_mock_kurrentdb::{Cluster, Nodes, State};
 use tidegate_source_tail::Clef;
-use tokio::time::{Instant, sleep_until};
+use tidegate_testkit::TokioClock;
+use tokio::time::sleep_until;
 
 use crate::agent::Agent;
-use crate::console::ScriptedClock;
 use crate::plan::{GAP, MINUTE, Stretch};
 use crate::service::own_network;
 use crate::{day, read_models};
@@ -39,7 +39,7 @@ pub(crate) struct Player {
     cluster: Cluster,
     _listening: Nodes,
     agent: Agent,
-    clock: ScriptedClock,
+    clock: TokioClock,
     random: Random,
     observes_every_second: bool,
     second: u32,
@@ -55,7 +55,7 @@ impl Player {
         cluster.keep_monitored_metrics();
         day::set_load(&cluster, 0, &mut random);
         let addresses = [11, 12, 13].map(|host| format!("{}{host}:2113", own_network()).parse().expect("an address"));
-        let clock = ScriptedClock(START, Instant::now());
+        let clock = TokioClock::starting_at(START);
         Self {
             _listening: cluster.serve_at(&addresses).await.expect("free addresses"),
             agent: Agent::new(seed, &cluster, clock).await,

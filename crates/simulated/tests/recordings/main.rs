@@ -15,7 +15,7 @@ mod monitor;
 use std::ops::Range;
 use std::time::Duration;
 
-use monitor::{Issue, Monitor, TokioClock};
+use monitor::{Issue, Monitor};
 use serde_json::{Value, json};
 use tidegate_event::Severity;
 use tidegate_harness::extent::runs_all;
@@ -143,13 +143,13 @@ async fn replay(name: &str, nodes: Nodes, step: usize) -> Vec<(u32, Vec<Issue>)>
     let mut replays = Vec::new();
     for offset in (0..30).step_by(step) {
         let recording = Recording::parse(&delay(&lines, nodes, offset)).expect("valid");
-        let clock = TokioClock::new();
+        let clock = Monitor::clock();
         let cluster = Cluster::builder().with_recording(recording).with_clock(clock).build().expect("valid settings");
         let detectors = cluster.accelerate_all(tidegate_detect::standard());
         let mut monitor = Monitor::open(cluster.clone(), detectors, clock).await;
-        monitor.run_until(clock.started + cluster.duration() + Duration::from_secs(1)).await;
+        monitor.run_until(monitor.started + cluster.duration() + Duration::from_secs(1)).await;
         let begins = cluster.scenes()[1].at + Duration::from_secs(offset.into());
-        replays.push((offset, monitor.issues(clock.started + begins.div_f64(cluster.speed()), cluster.speed())));
+        replays.push((offset, monitor.issues(monitor.started + begins.div_f64(cluster.speed()), cluster.speed())));
     }
     replays
 }

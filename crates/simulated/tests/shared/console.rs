@@ -2,19 +2,17 @@
 
 use std::sync::{Arc, Mutex};
 
-use chrono::{DateTime, Utc};
-use tidegate_base::Clock;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::{Event, EventKind, IssueEvent};
 use tidegate_router::{Integration, Router, RouterBuilder, Subscription};
 use tidegate_sink::{Outcome, Profile};
+use tidegate_testkit::TokioClock;
 use tidegate_testkit::mock::MockSink;
-use tokio::time::Instant;
 
 pub(crate) type Events = Arc<Mutex<Vec<IssueEvent>>>;
 
 /// Returns a router without sources that appends its alerts to `events`.
-pub(crate) fn router(clock: ScriptedClock, events: &Events) -> RouterBuilder {
+pub(crate) fn router(clock: TokioClock, events: &Events) -> RouterBuilder {
     let console = Integration::new("console", sink(Arc::clone(events)), Subscription::new([EventKind::Issue]));
     Router::builder().with_detectors(detectors()).with_integration(console).with_clock(clock)
 }
@@ -33,16 +31,6 @@ pub(crate) fn text(event: &IssueEvent) -> String {
     let location = if event.summary.contains(&resource) { String::new() } else { format!("where {resource}") };
     let text = format!("{} {} {location} cause {}", event.severity.as_str(), event.summary, event.cause);
     text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// A clock that has this time at this instant of tokio's time.
-#[derive(Clone, Copy)]
-pub(crate) struct ScriptedClock(pub(crate) DateTime<Utc>, pub(crate) Instant);
-
-impl Clock for ScriptedClock {
-    fn now(&self) -> DateTime<Utc> {
-        self.0 + self.1.elapsed()
-    }
 }
 
 /// Returns a sink that receives the same events as the console sink.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use tidegate_base::{Clock, Random};
@@ -11,11 +11,12 @@ use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Detector, Finding, Ledger};
 use tidegate_event::{Event, IssueEvent, Severity, Signal};
 use tidegate_source::{Intake, Source, SourceError};
+use tidegate_testkit::TokioClock;
 use tokio::time::{Instant, sleep_until};
 
 const SECOND: Duration = Duration::from_secs(1);
-/// In seconds since 1970.
-const START: i64 = 1_797_864_148;
+/// 2026-12-21 at 14:42:28.
+const START: DateTime<Utc> = DateTime::from_timestamp(1_797_864_148, 0).expect("a valid time");
 
 /// A source with the detectors that process its signals.
 pub(crate) struct Monitor {
@@ -26,12 +27,18 @@ pub(crate) struct Monitor {
     /// Selects the signals of the source that reach the detectors.
     pub(crate) filter: Box<dyn Fn(&Signal) -> bool>,
     clock: TokioClock,
+    /// The start of the clock.
+    pub(crate) started: Instant,
     next_tick: Instant,
     /// All events of issues so far.
     pub(crate) events: Vec<IssueEvent>,
 }
 
 impl Monitor {
+    pub(crate) fn clock() -> TokioClock {
+        TokioClock::starting_at(START)
+    }
+
     /// Opens a source that uses `clock`.
     pub(crate) async fn open(source: impl Source, detectors: Vec<Box<dyn Detector>>, clock: TokioClock) -> Self {
         Self {
@@ -41,6 +48,7 @@ impl Monitor {
             detectors,
             ledger: Ledger::new(Random::seeded(1)),
             clock,
+            started: Instant::now() - (clock.now() - START).to_std().expect("the clock of `Monitor::clock`"),
             next_tick: Instant::now() + SECOND,
             events: Vec::new(),
         }
@@ -106,7 +114,7 @@ impl Monitor {
     /// Returns all issues, in the order in which they opened. Their times are relative to `start` and multiplied by
     /// `speed`.
     pub(crate) fn issues(&self, start: Instant, speed: f64) -> Vec<Issue> {
-        let start = self.clock.at(start);
+        let start = START + (start - self.started);
         let first = self.events.iter().filter(|event| event.sequence == 1);
         first.map(|first| Issue::new(first, &self.events, start, speed)).collect()
     }
@@ -147,28 +155,5 @@ impl fmt::Display for Issue {
         let Self { kind, severity, resource, opened, closed, text } = self;
         let closed = closed.map_or_else(|| "the end".to_owned(), |second| format!("{second} s"));
         write!(f, "{opened} s to {closed}: {severity} {kind} of {resource}: {text}")
-    }
-}
-
-/// A clock that moves with tokio's time. It starts on 2026-12-21 at 14:42:28.
-#[derive(Clone, Copy)]
-pub(crate) struct TokioClock {
-    pub(crate) started: Instant,
-}
-
-impl TokioClock {
-    pub(crate) fn new() -> Self {
-        Self { started: Instant::now() }
-    }
-
-    pub(crate) fn at(self, instant: Instant) -> DateTime<Utc> {
-        let elapsed = TimeDelta::from_std(instant - self.started).expect("some days");
-        DateTime::from_timestamp(START, 0).expect("a valid time") + elapsed
-    }
-}
-
-impl Clock for TokioClock {
-    fn now(&self) -> DateTime<Utc> {
-        self.at(Instant::now())
     }
 }

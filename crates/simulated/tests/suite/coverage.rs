@@ -10,7 +10,7 @@ use tidegate_mock_kurrentdb::Cluster as Nodes;
 use tidegate_simulated::{Cluster, Scenario};
 
 use crate::is_selected;
-use crate::monitor::{Monitor, TokioClock};
+use crate::monitor::Monitor;
 
 /// Takes a need away from the nodes.
 fn take_away(need: Need, nodes: &Nodes) {
@@ -55,7 +55,7 @@ async fn play(kind: &Kind, missing: Vec<Need>) -> (bool, Option<CoverageState>) 
             take_away(*need, nodes);
         }
     };
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let cluster =
         Cluster::builder().with_scenario(scenario).with_setup(setup).with_clock(clock).build().expect("valid settings");
     let mut detectors = tidegate_detect::standard();
@@ -65,7 +65,7 @@ async fn play(kind: &Kind, missing: Vec<Need>) -> (bool, Option<CoverageState>) 
     let mut monitor = Monitor::open(cluster.clone(), cluster.accelerate_all(detectors), clock).await;
     monitor.filter = Box::new(move |signal| !missing.iter().any(|need| is_played(*need, signal)));
     for second in 1..=cluster.duration().as_secs() {
-        monitor.run_until(clock.started + Duration::from_secs(second)).await;
+        monitor.run_until(monitor.started + Duration::from_secs(second)).await;
         if !monitor.events.is_empty() {
             break;
         }

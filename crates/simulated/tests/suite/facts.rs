@@ -6,9 +6,10 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{EventKind, IssueEvent, Severity};
 use tidegate_router::{Integration, Route, RouteSettings, Selector, Subscription};
 use tidegate_simulated::{Cluster, Scenario};
-use tokio::time::{Instant, sleep};
+use tidegate_testkit::TokioClock;
+use tokio::time::sleep;
 
-use crate::console::{Events, ScriptedClock, router, sink};
+use crate::console::{Events, router, sink};
 
 const START: DateTime<Utc> = DateTime::from_timestamp(1_803_859_200, 0).expect("a valid time");
 /// A gossip round and its confirmation, in seconds.
@@ -99,7 +100,7 @@ fn pager(escalate_after: u64, pages: &Events) -> Integration {
 
 /// Returns the last event of the scenario's issue, and the last second in which it has reached a pager for the first time.
 async fn play(scenario: Scenario) -> (IssueEvent, Option<i64>) {
-    let clock = ScriptedClock(START, Instant::now());
+    let clock = TokioClock::starting_at(START);
     let cluster = Cluster::builder().with_scenario(scenario).with_speed(1.0).with_clock(clock).build().expect("valid");
     let [events, early, usual] = [(); 3].map(|()| Events::default());
     // Most scenarios end within the 15 minutes of `init`, so a second pager waits only for 5.

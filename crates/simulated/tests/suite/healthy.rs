@@ -8,7 +8,7 @@ use tidegate_mock_kurrentdb::{Cluster, Version};
 use tidegate_source_kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep};
 
-use crate::monitor::{Monitor, TokioClock};
+use crate::monitor::Monitor;
 
 const SECOND: Duration = Duration::from_secs(1);
 const GIB: u64 = 1 << 30;
@@ -83,7 +83,7 @@ impl Days {
 #[tokio::test(start_paused = true)]
 async fn a_healthy_cluster_opens_no_issue() {
     let hours = number("HOURS").unwrap_or(HOURS);
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let cluster = Cluster::builder().insecure().with_version(Version::V23_10).build();
     let nodes = cluster.serve().await.expect("free ports");
     let source = KurrentDb::builder("orders")

@@ -47,7 +47,7 @@ async fn get(address: SocketAddr, path: &str) -> String {
 #[tokio::test(start_paused = true)]
 async fn the_source_has_views_and_the_standard_samples_of_each_node() {
     let cluster =
-        Cluster::builder().with_speed(120.0).with_clock(monitor::TokioClock::new()).build().expect("valid settings");
+        Cluster::builder().with_speed(120.0).with_clock(monitor::Monitor::clock()).build().expect("valid settings");
     let mut intakes = cluster.open(None).await.expect("an open source");
     let (mut names, mut views, mut last) = (Vec::new(), None, None);
     while names.len() < 60 || views.is_none() {

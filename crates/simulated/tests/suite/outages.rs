@@ -7,13 +7,13 @@ use tidegate_mock_kurrentdb::Cluster;
 use tidegate_source_kurrentdb::KurrentDb;
 use tokio::time::Instant;
 
-use crate::monitor::{Monitor, TokioClock};
+use crate::monitor::Monitor;
 
 #[tokio::test(start_paused = true)]
 async fn a_second_node_that_hangs_opens_only_the_outage() {
     let cluster = Cluster::builder().insecure().build();
     let nodes = cluster.serve().await.expect("free ports");
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let source = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_clock(clock).without_metrics();
     let detectors = [ClusterConsensus::availability(), ClusterConsensus::builder()]
         .map(|builder| Box::new(builder.build().expect("valid settings")) as Box<dyn Detector>);
@@ -28,7 +28,7 @@ async fn a_second_node_that_hangs_opens_only_the_outage() {
         cluster.advance(Duration::from_secs(1));
         monitor.run_until(Instant::now() + Duration::from_secs(1)).await;
     }
-    let issues = monitor.issues(clock.started, 1.0);
+    let issues = monitor.issues(monitor.started, 1.0);
     let kinds: Vec<&str> = issues.iter().map(|issue| &*issue.kind).collect();
     let lines: Vec<String> = issues.iter().map(ToString::to_string).collect();
     assert_eq!(kinds, [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE], "{lines:#?}");

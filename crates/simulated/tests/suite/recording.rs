@@ -8,7 +8,7 @@ use tidegate_simulated::{Cluster, Recorder, Recording};
 use tidegate_source_kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep};
 
-use crate::monitor::{Issue, Monitor, TokioClock};
+use crate::monitor::{Issue, Monitor};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -28,7 +28,7 @@ async fn fail(nodes: &Nodes) {
 
 /// Records the failure. Returns the text and the issues.
 async fn record(replace_addresses: bool) -> (String, Vec<Issue>) {
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let nodes = Nodes::builder().insecure().build();
     let listening = nodes.serve().await.expect("free ports");
     let builder = || KurrentDb::builder("orders").with_nodes(listening.urls()).without_metrics().with_clock(clock);
@@ -57,11 +57,11 @@ async fn a_replay_opens_the_same_issues_as_the_recorded_cluster() {
     let end = text.lines().last().expect("a line");
     assert_eq!(end, r#"{"at":419.0,"event":"the recording was stopped"}"#, "also without a change");
 
-    let (clock, recording) = (TokioClock::new(), Recording::parse(&text).expect("valid"));
+    let (clock, recording) = (Monitor::clock(), Recording::parse(&text).expect("valid"));
     let cluster = Cluster::builder().with_recording(recording).with_clock(clock).build().expect("valid settings");
     let mut monitor = Monitor::open(cluster.clone(), cluster.accelerate_all(tidegate_detect::standard()), clock).await;
-    monitor.run_until(clock.started + cluster.duration() + SECOND).await;
-    let begins = clock.started + cluster.scenes()[1].at.div_f64(cluster.speed());
+    monitor.run_until(monitor.started + cluster.duration() + SECOND).await;
+    let begins = monitor.started + cluster.scenes()[1].at.div_f64(cluster.speed());
     let replayed = monitor.issues(begins, cluster.speed());
     let list = |issues: &[Issue]| issues.iter().fold(String::new(), |list, issue| format!("{list}{issue}\n"));
     let is_same = |(one, other): (&Issue, &Issue)| {
@@ -77,7 +77,7 @@ async fn a_replay_opens_the_same_issues_as_the_recorded_cluster() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replay_opens_the_issue_of_a_faulted_projection() {
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let nodes = Nodes::builder().with_credentials("ops", "secret").build();
     let listening = nodes.serve().await.expect("free ports");
     let source =
@@ -103,11 +103,11 @@ async fn a_replay_opens_the_issue_of_a_faulted_projection() {
     let count = |path: &str| text.matches(&format!("\"path\":\"{path}\"")).count();
     assert_eq!(["/metrics", "/subscriptions", "/info"].map(count), [24, 3, 3], "unchanged lists are written once");
 
-    let (clock, recording) = (TokioClock::new(), Recording::parse(&text).expect("valid"));
+    let (clock, recording) = (Monitor::clock(), Recording::parse(&text).expect("valid"));
     let cluster = Cluster::builder().with_recording(recording).with_clock(clock).build().expect("valid settings");
     let mut monitor = Monitor::open(cluster.clone(), cluster.accelerate_all(tidegate_detect::standard()), clock).await;
-    monitor.run_until(clock.started + cluster.duration()).await;
-    let issues: Vec<String> = monitor.issues(clock.started, 1.0).iter().map(ToString::to_string).collect();
+    monitor.run_until(monitor.started + cluster.duration()).await;
+    let issues: Vec<String> = monitor.issues(monitor.started, 1.0).iter().map(ToString::to_string).collect();
     let [issue] = &issues[..] else { panic!("{issues:#?}") };
     assert!(issue.contains("projection-faulted") && issue.contains("no response of 10.0.0.2"), "{issue}");
 }

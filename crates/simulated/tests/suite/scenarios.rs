@@ -9,21 +9,21 @@ use tidegate_event::IssueEvent;
 use tidegate_simulated::{Cluster, Scenario};
 
 use crate::is_selected;
-use crate::monitor::{Monitor, TokioClock};
+use crate::monitor::Monitor;
 
 /// The texts of all scenarios, as an on-call engineer receives them. The nodes are named `node1` to `node3`.
 const TEXTS: &str = "tests/suite/scenarios.txt";
 
 /// Plays a scenario. Returns its name, and the first and the last text of each issue.
 async fn play(scenario: Scenario) -> String {
-    let clock = TokioClock::new();
+    let clock = Monitor::clock();
     let cluster = Cluster::builder().with_scenario(scenario).with_clock(clock).build().expect("valid settings");
     let mut detectors = tidegate_detect::standard();
     detectors.push(Box::new(NodeFatal::builder().build().expect("valid settings")));
     detectors.push(Box::new(ScavengeFailed::new()));
     let detectors = cluster.accelerate_all(detectors);
     let mut monitor = Monitor::open(cluster.clone(), detectors, clock).await;
-    monitor.run_until(clock.started + cluster.duration() + Duration::from_secs(1)).await;
+    monitor.run_until(monitor.started + cluster.duration() + Duration::from_secs(1)).await;
 
     monitor.events.iter().for_each(assert_no_future_times);
     let mut text = format!("{}\n", scenario.name());
@@ -90,13 +90,13 @@ async fn issues_that_take_time_open_although_the_detectors_restart_often() {
         "unstable-leadership",
     ];
     for scenario in Scenario::all().filter(|scenario| slow.contains(&scenario.name())) {
-        let clock = TokioClock::new();
+        let clock = Monitor::clock();
         let cluster = Cluster::builder().with_scenario(scenario).with_clock(clock).build().expect("valid settings");
         let detectors = || cluster.accelerate_all(tidegate_detect::standard());
         let mut monitor = Monitor::open(cluster.clone(), detectors(), clock).await;
         let is_open = |monitor: &Monitor| monitor.events.iter().any(|event| **event.key.kind() == *scenario.name());
         for second in 1..=cluster.duration().as_secs() {
-            monitor.run_until(clock.started + Duration::from_secs(second)).await;
+            monitor.run_until(monitor.started + Duration::from_secs(second)).await;
             if is_open(&monitor) {
                 break;
             }

@@ -3,25 +3,13 @@
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
 use metrics::{Unit, counter, describe_counter, describe_histogram, gauge, histogram};
-use tidegate_base::Clock;
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::{Event, EventKind, Resource};
 use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink::sink_fn;
 use tidegate_source_metrics::{Metrics, MetricsErrorKind};
-use tokio::time::Instant;
-
-/// A clock with the paused time of tokio.
-#[derive(Clone, Copy)]
-struct TokioClock(Instant);
-
-impl Clock for TokioClock {
-    fn now(&self) -> DateTime<Utc> {
-        DateTime::UNIX_EPOCH + Duration::from_hours(500_000) + self.0.elapsed()
-    }
-}
+use tidegate_testkit::TokioClock;
 
 fn shop() -> Resource {
     Resource::new().with_cluster("shop")
@@ -33,7 +21,7 @@ async fn wait(seconds: u64) {
 
 /// Runs `program` with a limit of 100 for `queue`, and a sink that records metrics. Returns the delivered events.
 async fn run(kind: EventKind, max_series: usize, program: impl Future<Output = ()>) -> Vec<String> {
-    let clock = TokioClock(Instant::now());
+    let clock = TokioClock::new();
     let source = Metrics::builder(shop()).with_max_series(max_series).with_clock(clock).build().unwrap();
     let recorder = source.recorder();
     let _installed = metrics::set_default_local_recorder(&recorder);

@@ -4,27 +4,15 @@ use std::error::Error;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
 use serde_json::{Value, json};
-use tidegate_base::Clock;
 use tidegate_event::{Event, EventKind, IssueEvent, LogFlag, LogLevel, LogRecord, Resource};
 use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink::sink_fn;
 use tidegate_source_tracing::{IssueRule, Tracing, TracingBuilder, TracingErrorKind};
 use tidegate_store::{MemoryLog, MemoryState};
-use tokio::time::Instant;
+use tidegate_testkit::TokioClock;
 use tracing::{Level, error, info, warn};
 use tracing_subscriber::prelude::*;
-
-/// A clock with the paused time of tokio.
-#[derive(Clone, Copy)]
-struct TokioClock(Instant);
-
-impl Clock for TokioClock {
-    fn now(&self) -> DateTime<Utc> {
-        DateTime::UNIX_EPOCH + Duration::from_hours(500_000) + self.0.elapsed()
-    }
-}
 
 fn shop() -> Resource {
     Resource::new().with_cluster("shop")
@@ -48,7 +36,7 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        Self { clock: TokioClock(Instant::now()), stores: Default::default(), logs: Vec::new(), issues: Vec::new() }
+        Self { clock: TokioClock::new(), stores: Default::default(), logs: Vec::new(), issues: Vec::new() }
     }
 
     /// Runs `program` with one rule, and a sink that logs errors.

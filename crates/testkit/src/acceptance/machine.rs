@@ -9,7 +9,6 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use chrono::{DateTime, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, Sample, Signal};
@@ -17,8 +16,8 @@ use tidegate_router::{Handle, Integration, Router, Subscription};
 use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_store::{MemoryLog, MemoryState};
 use tokio::runtime::{self, Runtime};
-use tokio::time::Instant;
 
+use crate::TokioClock;
 use crate::shared::Shared;
 use crate::{Crash, CrashingLog, CrashingState, sample};
 
@@ -76,7 +75,7 @@ impl Machine {
         *self.processes.lock() += 1;
         let mut random = Random::seeded(number.into());
         // Each process starts after the end of the last one.
-        let clock = PausedClock { start: Instant::now(), at: sample::at() + Duration::from_mins(25) * number };
+        let clock = TokioClock::starting_at(sample::at() + Duration::from_mins(25) * number);
         let log = CrashingLog::new(self.log.clone(), bridge.crash.clone(), random.fork());
         let state = CrashingState::new(self.state.clone(), bridge.crash.clone(), random.fork());
         let detector = Threshold::builder(METRIC, Measure::value(METRIC, "1"), Rule::at_once(0.8)).with_critical(0.95);
@@ -102,7 +101,7 @@ pub(super) struct Process {
     pub(super) machine: Machine,
     pub(super) handle: Handle,
     pub(super) profile: Profile,
-    clock: PausedClock,
+    clock: TokioClock,
 }
 
 impl Process {
@@ -132,19 +131,6 @@ impl Process {
 
 pub(super) fn paused_runtime() -> Runtime {
     runtime::Builder::new_current_thread().enable_time().start_paused(true).build().expect("a runtime")
-}
-
-/// A clock that follows the paused time of tokio.
-#[derive(Debug, Clone, Copy)]
-struct PausedClock {
-    start: Instant,
-    at: DateTime<Utc>,
-}
-
-impl Clock for PausedClock {
-    fn now(&self) -> DateTime<Utc> {
-        self.at + self.start.elapsed()
-    }
 }
 
 /// Passes the router's calls to a sink on another runtime.

@@ -4,15 +4,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use chrono::{DateTime, Utc};
-use tidegate_base::Clock;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{EventKind, Severity};
 use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, Sink, SinkError, SinkErrorKind};
+use tidegate_testkit::TokioClock;
 use tidegate_testkit::acceptance::Attempts;
 use tidegate_testkit::sample;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 /// Returns the outcomes of its script, and then accepts everything.
 struct Scripted {
@@ -39,15 +38,6 @@ impl Sink for Scripted {
     }
 }
 
-#[derive(Debug)]
-struct PausedClock(Instant);
-
-impl Clock for PausedClock {
-    fn now(&self) -> DateTime<Utc> {
-        sample::at() + self.0.elapsed()
-    }
-}
-
 fn outcomes(id: u32) -> [Outcome; 7] {
     let receipt = Receipt::new(&id).expect("a receipt");
     let error = |kind| SinkError::new(kind, "failed");
@@ -65,7 +55,7 @@ fn outcomes(id: u32) -> [Outcome; 7] {
 /// Sends an opening, a rise and a close through a router.
 async fn route(sink: Arc<Scripted>) {
     let integration = Integration::new("scripted", sink, Subscription::new([EventKind::Issue]));
-    let builder = Router::builder().with_integration(integration).with_clock(PausedClock(Instant::now()));
+    let builder = Router::builder().with_integration(integration).with_clock(TokioClock::new());
     let router = builder.build().expect("a router");
     let handle = router.handle();
     let running = tokio::spawn(router.run());

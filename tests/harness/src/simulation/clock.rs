@@ -1,19 +1,18 @@
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
+use tidegate_testkit::{TokioClock, sample};
 use tokio::time::Instant;
 
-/// 24 November 2026.
-const START: DateTime<Utc> = DateTime::from_timestamp(1_795_489_200, 0).expect("a valid time");
-
-/// A clock with the paused time of tokio, which advances only while all tasks wait.
+/// A [`TokioClock`] that also converts between its times and tokio's.
 #[derive(Debug, Clone, Copy)]
 pub struct SimulatedClock {
+    clock: TokioClock,
     start: Instant,
 }
 
 impl SimulatedClock {
     pub fn new() -> Self {
-        Self { start: Instant::now() }
+        Self { clock: TokioClock::new(), start: Instant::now() }
     }
 
     /// Returns the seconds since the start.
@@ -23,12 +22,12 @@ impl SimulatedClock {
 
     /// Converts a time of this clock to an instant.
     pub fn instant(&self, at: DateTime<Utc>) -> Instant {
-        self.start + (at - START).to_std().unwrap_or_default()
+        self.start + (at - sample::at()).to_std().unwrap_or_default()
     }
 }
 
 impl Clock for SimulatedClock {
     fn now(&self) -> DateTime<Utc> {
-        START + TimeDelta::from_std(self.start.elapsed()).expect("a short simulation")
+        self.clock.now()
     }
 }

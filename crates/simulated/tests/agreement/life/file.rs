@@ -2,9 +2,9 @@
 
 use tidegate_base::Secret;
 use tidegate_source_kurrentdb::KurrentDb;
+use tidegate_testkit::TokioClock;
 
 use super::site::{BALANCER, Host, address};
-use crate::console::ScriptedClock;
 
 /// The ways to list a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl File {
         Self { nodes, discover: !matches!(style, Style::All | Style::Names), expected_nodes, removed: Vec::new() }
     }
 
-    pub(super) fn source(&self, seed: u32, clock: ScriptedClock) -> KurrentDb {
+    pub(super) fn source(&self, seed: u32, clock: TokioClock) -> KurrentDb {
         let mut source = KurrentDb::builder("orders")
             .with_nodes(self.nodes.iter().map(|host| format!("http://{}", address(seed, *host))))
             .with_removed(self.removed.iter().map(|host| address(seed, *host).to_string()))

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use tidegate_base::Random;
 use tidegate_mock_kurrentdb::{Backup, Cluster, Nodes};
+use tidegate_testkit::TokioClock;
 use tokio::net::TcpListener;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::file::{File, Style};
 use super::story::Story;
 use crate::agent::Agent;
-use crate::console::ScriptedClock;
 use crate::service::{forward, own_network};
 
 /// The last part of an IP address. A machine is named by its first one.
@@ -34,7 +34,7 @@ pub(super) struct Site {
     pub(super) green: Cluster,
     /// An early backup of the first cluster.
     pub(super) backup: Backup,
-    pub(super) clock: ScriptedClock,
+    pub(super) clock: TokioClock,
     pub(super) agent: Agent,
     pub(super) style: Style,
     pub(super) file: File,
@@ -75,7 +75,7 @@ impl Site {
             };
             tokio::spawn(forward(listener, move || hosts().into_iter().map(|host| address(seed, host)).collect()));
         }
-        let clock = ScriptedClock(blue.now(), Instant::now());
+        let clock = TokioClock::starting_at(blue.now());
         let file = File { nodes: vec![BALANCER], ..File::default() };
         let mut site = Self {
             story: story.clone(),

@@ -13,13 +13,14 @@ use tidegate_harness::extent::seeds;
 use tidegate_router::Health;
 use tidegate_sink::{Delivery, Outcome, Sink};
 use tidegate_sink_cloudwatch_logs::CloudWatchLogs;
+use tidegate_testkit::TokioClock;
 use tidegate_testkit::model::LogsService;
 use tidegate_testkit::sample;
 use tokio::time::{Instant, sleep};
 
 use crate::common::{GROUP, KEY, SECRET, is_accepted, messages, node, response, sink_for};
 use tidegate_aws_harness::client::{MockClient, connection};
-use tidegate_aws_harness::service::{Reply, SimulatedClock, Simulation, assert_delays};
+use tidegate_aws_harness::service::{Reply, Simulation, assert_delays};
 
 const LINES: usize = 2_000;
 const NODES: usize = 10;
@@ -171,13 +172,13 @@ async fn pauses_without_loss_while_the_service_refuses_everything() {
 
 #[tokio::test(start_paused = true)]
 async fn long_deliveries_end_after_a_minute() {
-    let clock = SimulatedClock(Instant::now());
+    let (clock, start) = (TokioClock::new(), Instant::now());
     let client = MockClient::new(|_| Some(response(200, "{}"))).with_delay(Duration::from_secs(10));
     let connection = connection(clock).with_http_client(client).build().expect("a connection");
     let sink = CloudWatchLogs::builder(connection, GROUP).with_streams(1).build().expect("a sink");
     let lines = (0..NODES).map(|number| LogRecord::new(node(number), "line", clock.now()));
     let outcomes = sink.deliver(&lines.map(sample::delivery).collect::<Vec<_>>()).await.expect("outcomes");
-    assert!(clock.0.elapsed() <= Duration::from_secs(71), "{:?}", clock.0.elapsed());
+    assert!(start.elapsed() <= Duration::from_secs(71), "{:?}", start.elapsed());
     let accepted = outcomes.iter().filter(|outcome| is_accepted(outcome)).count();
     let untouched = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Untouched)).count();
     assert_eq!((accepted, untouched), (7, 3), "{:?}", outcomes[0]);
@@ -192,13 +193,13 @@ async fn no_line_overtakes_a_failed_request_of_its_stream() {
 }
 
 /// Returns one line for each of 300 nodes.
-fn fleet(clock: SimulatedClock) -> Vec<Delivery> {
+fn fleet(clock: TokioClock) -> Vec<Delivery> {
     (0..300).map(|number| sample::delivery(LogRecord::new(node(number), "line", clock.now()))).collect()
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_fleet_takes_few_round_trips_although_some_requests_are_throttled() {
-    let clock = SimulatedClock(Instant::now());
+    let clock = TokioClock::new();
     let requests = AtomicUsize::new(1);
     let client = MockClient::new(move |_| {
         let is_throttled = requests.fetch_add(1, Ordering::Relaxed).is_multiple_of(100);
@@ -219,12 +220,12 @@ async fn a_fleet_takes_few_round_trips_although_some_requests_are_throttled() {
 
 #[tokio::test(start_paused = true)]
 async fn new_streams_are_created_in_parallel_within_the_quota() {
-    let clock = SimulatedClock(Instant::now());
+    let (clock, start) = (TokioClock::new(), Instant::now());
     let mock = LogsService::new(KEY, SECRET).with_clock(clock).with_group(GROUP);
     let (sender, creations) = std::sync::mpsc::channel();
     let client = MockClient::new(move |request| {
         if !is_put(request) {
-            sender.send(clock.0.elapsed()).expect("a receiver");
+            sender.send(start.elapsed()).expect("a receiver");
         }
         Reply::Normal.respond(&mock, request)
     });
