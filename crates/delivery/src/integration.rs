@@ -230,19 +230,28 @@ impl Integration {
         [EventKind::Log, EventKind::Metric].into_iter().any(|kind| kinds.contains(kind))
     }
 
+    /// Fails if the sink accepts none of the selected kinds, and logs a warning if it accepts only some.
     #[doc(hidden)]
     pub fn validate(&self) -> Result<(), RouterError> {
         validate_name("integration", &self.name)?;
+        let (selected, accepted) = (self.subscription.kinds(), self.sink.profile().kinds());
+        let names = |kinds: EventKinds| match kinds.iter().map(|kind| kind.to_string()).collect::<Vec<_>>() {
+            names if names.is_empty() => "nothing".to_owned(),
+            names => names.join(", "),
+        };
+        let mismatch = || {
+            format!(
+                "the integration `{}` subscribes to {}, but its sink accepts {}",
+                self.name,
+                names(selected),
+                names(accepted)
+            )
+        };
         if self.event_kinds().is_empty() {
-            let names = |kinds: EventKinds| match kinds.iter().map(|kind| kind.to_string()).collect::<Vec<_>>() {
-                names if names.is_empty() => "nothing".to_owned(),
-                names => names.join(", "),
-            };
-            let selected = names(self.subscription.kinds());
-            let accepted = names(self.sink.profile().kinds());
-            let context =
-                format!("the integration `{}` subscribes to {selected}, but its sink accepts {accepted}", self.name);
-            return Err(RouterError::new(RouterErrorKind::InvalidSubscription, context));
+            return Err(RouterError::new(RouterErrorKind::InvalidSubscription, mismatch()));
+        }
+        if selected != EventKinds::ALL && selected != self.event_kinds() {
+            tracing::warn!("{}; it will not receive the other events", mismatch());
         }
         Ok(())
     }

@@ -84,6 +84,10 @@ const BRIEF: i64 = 5_000;
 /// [`availability`](Self::availability) returns a second detector, `cluster-unavailable`. Its rounds are bad if no node can
 /// be read, no node leads a majority or stays the leader, or several nodes lead. It opens at once if a
 /// write has waited for 20 s without any commit.
+///
+/// **Inputs**: [gossip rounds](tidegate_event::ClusterViews), with a [`View::new`](tidegate_event::View::new) for each
+/// node that responds. Optionally log lines, `kurrentdb.commit_wait_seconds`, `kurrentdb.has_committed`,
+/// `kurrentdb.index_rebuild_progress`, `kurrentdb.recent_starts` and `kurrentdb.writer_blocked_seconds`.
 #[derive(Debug)]
 pub struct ClusterConsensus {
     settings: ClusterConsensusBuilder,

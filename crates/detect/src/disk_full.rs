@@ -24,8 +24,8 @@ const SIZE: &str = "system.filesystem.size";
 
 /// The `disk-full-soon` detector: predicts when a volume will be full.
 ///
-/// It reads `system.filesystem.used` and `system.filesystem.size`, and stores averages over 3 minutes for the last 3
-/// hours. It fits a straight line (least squares) through the latest ones. The slope is the fill rate; free space
+/// It stores the average used space of each 3 minutes, for the last 3 hours.
+/// It fits a straight line (least squares) through the latest ones. The slope is the fill rate; free space
 /// divided by the fill rate is the time left. With less than 256 MiB free, a volume is full: KurrentDB exits then.
 ///
 /// - **Opens** when less than 4 hours are left. The line covers the period of at least 30 minutes that it fits best (R²
@@ -41,6 +41,9 @@ const SIZE: &str = "system.filesystem.size";
 /// - **Memory**: about 1.2 KB for each volume, up to 30,000 volumes. A volume without an issue is removed after an hour
 ///   without measurements.
 /// - **After a restart** without the saved averages, an open issue stays open until there are 30 minutes of data.
+///
+/// **Inputs**: `system.filesystem.used` and `system.filesystem.size`, from
+/// [`Sample::volume`](tidegate_event::Sample::volume).
 #[derive(Debug)]
 pub struct DiskFullSoon {
     settings: DiskFullSoonBuilder,

@@ -31,6 +31,8 @@ const MAX_CONSUMERS: usize = 50_000;
 ///   If the checkpoint is readable again and the consumer stays stopped, a new issue replaces the error.
 /// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
 /// - **Missing data**: after a minute without a known lag, the state is unknown.
+///
+/// **Inputs**: a [`LagReading`] for each consumer.
 #[derive(Debug)]
 pub struct ConsumerLagging {
     settings: ConsumerLaggingBuilder,

@@ -40,6 +40,8 @@ const MAX_NAMED: usize = 5;
 /// - **A rolling restart** does not open it: with the default threshold or a more tolerant one, the first change after which
 ///   a former leader has restarted does not count.
 /// - **Missing data**: after 100 s without gossip, the state is unknown, and the 15 minutes for closing begin again.
+///
+/// **Inputs**: [gossip rounds](tidegate_event::ClusterViews).
 #[derive(Debug)]
 pub struct UnstableLeadership {
     settings: UnstableLeadershipBuilder,

@@ -33,6 +33,9 @@ const REMEDY: &str = "Find the client with the most connections or traffic, on t
 ///   It takes 12 hours if the rate of calls and writes has grown too, or if the node had nearly as many in the last 8 days.
 /// - **Closes** when half of the growth is gone, or after 4 hours without growth.
 /// - **Missing data**: after a minute without measurements, the state is unknown.
+///
+/// **Inputs**: `kurrentdb.current_incoming_grpc_calls` or `kurrentdb.kestrel_connections`; optionally
+/// `kurrentdb.incoming_grpc_calls` and `kurrentdb.io_events`.
 #[derive(Debug)]
 pub struct ClientLeak {
     settings: ClientLeakBuilder,

@@ -33,6 +33,8 @@ pub use builder::ReplicationLagBuilder;
 ///   the node has not been measured for 100 s and is no longer polled, or no longer a member in the leader's gossip.
 /// - **Missing data**: a round counts only if the node responded and exactly one leader reports its position. After 100
 ///   s without such a round, the state is unknown, and counting starts again.
+///
+/// **Inputs**: [gossip rounds](tidegate_event::ClusterViews) whose members have `written`.
 #[derive(Debug)]
 pub struct ReplicationLag {
     settings: ReplicationLagBuilder,

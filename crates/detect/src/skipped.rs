@@ -31,6 +31,8 @@ const MIN_BEHIND: u32 = 4;
 ///   on `$all` refills its buffer, so it opens if its checkpoint had passed a full buffer.
 /// - **Closes** when a person closes it. A further skip of the group replaces the issue with a new one.
 /// - **Missing data**: if the source has missed details before the reload, nothing opens.
+///
+/// **Inputs**: the subscription details, which only the KurrentDB source sends.
 #[derive(Debug)]
 pub struct SubscriptionSkipped {
     severity: Severity,

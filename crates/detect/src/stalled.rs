@@ -57,6 +57,9 @@ const MAX_CONSUMERS: usize = 100_000;
 /// - **Missing data**: after a minute without measurements, the state is unknown, and the 10 minutes begin again.
 ///
 /// The issue belongs to the cluster, because only the leader measures.
+///
+/// **Inputs**: the leader's `kurrentdb.projection_*` or `kurrentdb.persistent_sub_*` metrics, which [`Detector::inputs`]
+/// lists. For subscriptions, optionally log lines and the details from the KurrentDB source.
 #[derive(Debug)]
 pub struct Stalled {
     settings: StalledBuilder,

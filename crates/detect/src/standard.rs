@@ -79,6 +79,8 @@ fn boxed(detector: Result<impl Detector + 'static, DetectError>) -> Option<Box<d
 impl Threshold {
     /// Returns the settings of `core-load`: the one-minute load average per physical core. Opens above 2.0 at once,
     /// closes after 5 minutes below 2.0. Severity: warning.
+    ///
+    /// **Inputs**: `system.load.1m` and `system.cpu.physical.count`, from [`Sample::load`](tidegate_event::Sample::load).
     pub fn core_load() -> ThresholdBuilder {
         let measure = Measure::of_capacity("tidegate.core_load", "system.load.1m", "system.cpu.physical.count", "1");
         Self::builder("core-load", measure, Rule::at_once(2.0))
@@ -94,6 +96,9 @@ impl Threshold {
     /// samples above 80 %, closes at once below 80 %. Severity: warning, critical from 90 %.
     ///
     /// The same limits apply to the inodes of the volume, if its source reports them.
+    ///
+    /// **Inputs**: `system.filesystem.used` and `system.filesystem.size`, from
+    /// [`Sample::volume`](tidegate_event::Sample::volume); optionally `system.filesystem.inode_usage`.
     pub fn disk_usage() -> ThresholdBuilder {
         let measure =
             Measure::of_capacity("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By")
@@ -116,6 +121,9 @@ impl Threshold {
 
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5
     /// minutes below 90 %. Severity: warning, critical from 95 %.
+    ///
+    /// **Inputs**: `system.memory.used` and `system.memory.total`, from
+    /// [`Sample::memory`](tidegate_event::Sample::memory).
     pub fn memory_usage() -> ThresholdBuilder {
         let measure = Measure::of_capacity("tidegate.memory_usage", "system.memory.used", "system.memory.total", "By");
         Self::builder("memory-usage", measure, Rule::at_once(0.90))

@@ -80,6 +80,8 @@ struct Wire {
 impl Sample {
     /// Creates a sample without labels or kind.
     ///
+    /// For the built-in detectors, use [`load`](Self::load), [`memory`](Self::memory) and [`volume`](Self::volume).
+    ///
     /// # Errors
     /// If `value` is not finite.
     pub fn new(
@@ -93,17 +95,22 @@ impl Sample {
         if !value.is_finite() {
             return Err(EventError::new(EventErrorKind::NotFinite, format!("sample `{name}` at {resource}: {value}")));
         }
-        Ok(Self {
+        Ok(Self::finite(name, resource, value, unit.into(), at))
+    }
+
+    #[inline]
+    pub(crate) fn finite(name: Name, resource: Resource, value: f64, unit: Name, at: DateTime<Utc>) -> Self {
+        Self {
             name,
             resource,
             labels: Labels::new(),
             value,
-            unit: unit.into(),
+            unit,
             kind: None,
             at: time::truncate(at),
             audience: Audience::All,
             payload: None,
-        })
+        }
     }
 
     /// Creates a sample that carries a typed value from a source to detectors. No sink receives it.
@@ -111,17 +118,8 @@ impl Sample {
     where
         T: Any + Debug + PartialEq + Send + Sync + RefUnwindSafe,
     {
-        Self {
-            name: name.into(),
-            resource,
-            labels: Labels::new(),
-            value: 1.0,
-            unit: "1".into(),
-            kind: None,
-            at: time::truncate(at),
-            audience: Audience::Detectors,
-            payload: Some(Arc::new(AnyPayload(Box::new(payload)))),
-        }
+        let payload = Some(Arc::new(AnyPayload(Box::new(payload))));
+        Self { audience: Audience::Detectors, payload, ..Self::finite(name.into(), resource, 1.0, "1".into(), at) }
     }
 
     /// Returns the value that it [carries](Self::carrying), if that has the type `T`.

@@ -1,4 +1,5 @@
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use chrono::{DateTime, Utc};
 
@@ -30,7 +31,7 @@ pub struct NodeView {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct View {
     /// A hash that is equal for two nodes exactly if their views agree. It leaves out values that change all the time,
-    /// such as log positions and timestamps.
+    /// such as log positions and timestamps. [`View::new`] computes it.
     pub digest: u128,
     /// The name of the node's own entry in `members`, if it has one.
     pub own: Option<Name>,
@@ -147,6 +148,16 @@ impl NodeView {
 }
 
 impl View {
+    /// Creates the view of the member `own`, without seeds.
+    ///
+    /// The [digest](Self::digest) ignores the order of the members and their [`written`](Member::written) positions. It can
+    /// change with the build, so do not store it.
+    pub fn new(own: impl Into<Name>, members: impl IntoIterator<Item = Member>) -> Self {
+        let (own, members): (Name, Vec<Member>) = (own.into(), members.into_iter().collect());
+        let digest = members.iter().map(|member| u128::from(member.digest())).sum();
+        Self { digest, own: members.iter().any(|member| member.node == own).then_some(own), seeds: 0, members }
+    }
+
     /// Returns the node's own entry, if it lists itself.
     pub fn own_member(&self) -> Option<&Member> {
         let own = self.own.as_ref()?;
@@ -158,6 +169,16 @@ impl Member {
     /// Returns the value of a property.
     pub fn detail(&self, name: &str) -> Option<&Name> {
         self.details.iter().find(|detail| *detail.name == *name).map(|detail| &detail.value)
+    }
+
+    fn digest(&self) -> u64 {
+        let Self { node, state, role, alive, read_only, written: _, details } = self;
+        let mut hasher = DefaultHasher::new();
+        (node, state, role, alive, read_only).hash(&mut hasher);
+        for detail in details {
+            (&detail.name, &detail.value).hash(&mut hasher);
+        }
+        hasher.finish()
     }
 
     fn size_bytes(&self) -> usize {
@@ -173,3 +194,49 @@ impl fmt::Display for ViewError {
 }
 
 impl std::error::Error for ViewError {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn member(node: &str) -> Member {
+        let details = vec![Detail { name: Detail::EPOCH.into(), value: "1".into() }];
+        Member {
+            node: node.into(),
+            state: "Follower".into(),
+            role: MemberRole::Follower,
+            alive: true,
+            read_only: false,
+            written: None,
+            details,
+        }
+    }
+
+    #[test]
+    fn digest_ignores_the_order_the_positions_and_the_viewer() {
+        let view = View::new("a", [member("a"), member("b")]);
+        let other = View::new("c", [Member { written: Some(9), ..member("b") }, member("a")]);
+        assert_eq!(view.digest, other.digest);
+        assert_eq!((view.own.as_deref(), other.own), (Some("a"), None));
+    }
+
+    #[test]
+    fn digest_shows_which_member_differs() {
+        let changes: [fn(&mut Member); 6] = [
+            |member| member.node = "c".into(),
+            |member| member.state = "Clone".into(),
+            |member| member.role = MemberRole::Leader,
+            |member| member.alive = false,
+            |member| member.read_only = true,
+            |member| member.details[0].value = "2".into(),
+        ];
+        for change in changes {
+            let [first, second] = [0, 1].map(|index| {
+                let mut members = [member("a"), member("b")];
+                change(&mut members[index]);
+                View::new("a", members).digest
+            });
+            assert_ne!(first, second);
+        }
+    }
+}

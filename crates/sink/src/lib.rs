@@ -83,6 +83,7 @@
 //! if the sink searches before it creates, as this one does. The sink must implement `Debug`.
 //!
 //! # Other options
+//! - [`send`] sends one event to any sink, without a router.
 //! - [`sink_fn`] is enough for a closure that needs no receipts, limits or probe.
 //! - `tidegate_http::Dialect` is better if one delivery needs several requests that change something.
 //! - The crate `tidegate-chat` is better for a chat: it formats, posts and edits the messages.
@@ -97,6 +98,7 @@ mod outcome;
 mod price;
 mod profile;
 mod registration;
+mod send;
 mod setup;
 mod sink;
 
@@ -113,6 +115,7 @@ pub use profile::{EventKinds, Keeps, Profile, Rate};
 pub use registration::Registration;
 #[doc(hidden)]
 pub use registration::{Credential, Metadata};
+pub use send::send;
 #[doc(hidden)]
 pub use setup::SecretQuestion;
 pub use setup::Setup;

@@ -80,7 +80,7 @@ pub trait Sink: Send + Sync {
     /// same time. A call may be cancelled at any await; the router then treats the batch as unconfirmed.
     ///
     /// # Errors
-    /// If the whole batch failed.
+    /// If the whole batch failed. `Ok` can hold failed outcomes too, so use [`send`](crate::send) for a single event.
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError>;
 
     /// Like [`deliver`](Self::deliver), with the values of the sink's [`Field`](crate::Field)s for each event of `batch`.

@@ -22,6 +22,7 @@ let watchdog;
 let updatedAt = new Date();
 let isLoading = false;
 let isOutdated = false;
+let hasLostStream = false;
 
 /** Loads the current address again, and changes only what differs. */
 async function update() {
@@ -33,7 +34,7 @@ async function update() {
   try {
     await (isStill ? checkConnection() : load(location.href));
     updatedAt = new Date();
-    show(changes?.readyState === EventSource.CONNECTING ? "Reconnecting" : "Live");
+    show(hasLostStream && changes?.readyState === EventSource.CONNECTING ? "Reconnecting" : "Live");
     setOffline(false);
   } catch {
     show("Not up to date");
@@ -214,16 +215,27 @@ function connect() {
   } else if (!changes) {
     changes = new EventSource(`${root}/api/v1/changes`);
     expectUpdate();
-    changes.onopen = update;
+    changes.onopen = () => {
+      hasLostStream = false;
+      update();
+    };
     changes.onerror = () => {
+      hasLostStream = true;
       update(); // shows that the agent is down, or the login form if the session has expired
       // Browsers retry by themselves after a lost connection, but not after an error response.
       if (changes?.readyState !== EventSource.CLOSED) return;
       changes = undefined;
       setTimeout(connect, 5000);
     };
-    changes.addEventListener("change", update);
+    changes.addEventListener("change", (event) => (event.data === "reconnect" ? reconnect() : update()));
   }
+}
+
+/** Replaces a stream that the server ends on purpose. */
+function reconnect() {
+  changes?.close();
+  changes = undefined;
+  connect();
 }
 
 function filterBox() {

@@ -123,7 +123,7 @@ impl Status {
     /// Serve them with `into_make_service_with_connect_info::<SocketAddr>()`: without the client's address,
     /// notifications need a token.
     ///
-    /// An open page keeps a response running until the router stops, so limit the wait for a graceful shutdown.
+    /// An open page renews its event stream every 5 s, so it delays a graceful shutdown by at most that time.
     pub fn into_service(self) -> Router {
         let peers = self.peers.clone();
         with_peers(self.into_routes().all, peers)

@@ -47,13 +47,15 @@
 //! | Monitor a cluster | [`RouterBuilder::with_polled_source`] with one of the [`sources`], and [`all_detectors`] |
 //! | Report a problem that your program has found | [`Handle::raise`] with [`IssueKey`], [`Resource`], [`IssueDetails`] and [`Severity`] |
 //! | Pass on data that your program already has | [`Handle::publish`] with [`Sample`], [`Notification`] or another [`Event`] |
+//! | Feed the built-in detectors | [`Sample::load`], [`Sample::memory`], [`Sample::volume`] and [`View::new`](event::View::new) |
+//! | Send one event without a router | [`sink::send`] |
 //! | Send alerts to another service | [`Sink`]; start at [`sink`] |
 //! | Read from another system | [`Source`]; start at [`source`] |
 //! | Find another kind of problem, or wrap a detector | [`Detector`], which reads each [`Signal`]; start at [`detect`] |
 //!
-//! For tests, `tidegate-testkit` has `mock::MockSink`, `acceptance::SinkTests`, `server::Server` and the events in `sample`.
+//! For tests, `tidegate-testkit` has `mock::MockSink`, `acceptance::SinkTests`, `server::Server`, `TokioClock` and the events in `sample`.
 //!
-//! `examples/service` in the repository has all of them in one axum service. `examples/platform` serves many tenants.
+//! `examples/monitor` in the repository monitors a cluster with four sinks, and `examples/README.md` lists the other examples.
 //!
 //! Each module is also a crate of its own, and some examples use that name: for `tidegate_sink::Profile`, write
 //! `tidegate::sink::Profile`. The crates that the traits need are [re-exported](#reexports), such as `tidegate::chrono`.

@@ -9,10 +9,8 @@ pub mod ticket_system;
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
 
 use tidegate::base::SystemClock;
-use tidegate::futures::FutureExt;
 use tidegate::status::{Status, StatusPage};
 use tidegate::{EventKind, Integration, Resource, Router, Subscription};
 use tokio::net::TcpListener;
@@ -51,13 +49,10 @@ pub async fn serve(
     let server = axum::serve(listener, app.into_make_service_with_connect_info::<SocketAddr>());
     tracing::info!("the status page is at {page_url}");
 
-    let shutdown = shutdown.shared();
-    let serving = tokio::spawn(server.with_graceful_shutdown(shutdown.clone()).into_future());
     tokio::spawn(async move {
-        shutdown.await;
-        // The last requests can still raise issues. The wait needs a limit, because the page's event stream never ends.
-        let _ = tokio::time::timeout(Duration::from_secs(2), serving).await;
+        let result = server.with_graceful_shutdown(shutdown).await;
         alerts.stop();
+        result
     });
     running.await??.into_result()?;
     Ok(())

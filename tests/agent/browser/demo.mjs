@@ -68,6 +68,14 @@ visit("the open alert can be acknowledged", async (page) => {
   await page.getByRole("button", { name: "Take back" }).waitFor();
 });
 
+visit("the page replaces a stream that the server ends, and stays live", async (page) => {
+  const events = "retry: 600000\nevent: change\ndata: reconnect\n\n";
+  const isStream = (/** @type {import("playwright-core").Response} */ one) => "x-accel-buffering" in one.headers();
+  await page.route("**/changes", (route) => route.fulfill({ contentType: "text/event-stream", body: events }), { times: 1 });
+  await Promise.all([page.waitForResponse(isStream), page.reload()]);
+  await page.getByText("Live", { exact: true }).waitFor();
+});
+
 visit("the page warns while the agent is frozen", async (page) => {
   demo.signal("SIGSTOP");
   await page.clock.fastForward(36_000);

@@ -23,6 +23,9 @@ const KEEP_EVENTS: &str = "Do not raise `MaxTruncation` yet: the node may have t
 ///   silence never closes the issue. After missing data or a restart of tidegate, the 10 minutes begin again.
 /// - **Unknown** after 5 minutes without a sign of the node.
 /// - **Severity**: critical.
+///
+/// **Inputs**: the node's [log lines](tidegate_event::LogRecord). `kurrentdb.proc_up_time_seconds` and [gossip
+/// rounds](tidegate_event::ClusterViews) are optional.
 #[derive(Debug)]
 pub struct NodeFatal {
     outages: Outages,

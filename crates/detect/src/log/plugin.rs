@@ -11,6 +11,8 @@ use crate::resources::Resources;
 use crate::{BlindSpot, Detector, Finding, Inputs, IssueDetails};
 
 /// The detectors for parts of KurrentDB whose failure shows only in the log. Silence never closes their issues.
+///
+/// **Inputs**: the node's [log lines](tidegate_event::LogRecord); optionally `kurrentdb.proc_up_time_seconds`.
 #[derive(Debug)]
 pub struct PluginFailure {
     plugin: &'static Plugin,

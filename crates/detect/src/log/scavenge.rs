@@ -33,6 +33,8 @@ const STOPPED: [&str; 1] = ["SCAVENGING: Scavenge Stopped"];
 /// The detector needs the log lines of level Information: a higher `min_level` of the source or of the node's log hides
 /// the successful scavenges. In that case, retire the node or restart tidegate without this detector to close the
 /// issue.
+///
+/// **Inputs**: the node's [log lines](tidegate_event::LogRecord).
 #[derive(Debug)]
 pub struct ScavengeFailed {
     severity: Severity,

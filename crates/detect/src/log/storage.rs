@@ -21,6 +21,9 @@ const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restar
 ///   does a client that requests too many events.
 /// - **Closes** when the node is running, 10 minutes after the last such line, like [`NodeFatal`](crate::NodeFatal).
 /// - **Severity**: error; a warning if the position of a client may be invalid.
+///
+/// **Inputs**: the node's [log lines](tidegate_event::LogRecord). `kurrentdb.proc_up_time_seconds` and [gossip
+/// rounds](tidegate_event::ClusterViews) are optional.
 #[derive(Debug)]
 pub struct StorageErrors {
     outages: Outages,

@@ -16,6 +16,9 @@ use crate::{DetectError, Detector, Finding};
 /// - **Closes** when the node is running, 10 minutes after the last truncation, like
 ///   [`NodeFatal`](crate::NodeFatal).
 /// - **Severity**: error, critical if committed events may be lost.
+///
+/// **Inputs**: the node's [log lines](tidegate_event::LogRecord). `kurrentdb.proc_up_time_seconds` and [gossip
+/// rounds](tidegate_event::ClusterViews) are optional.
 #[derive(Debug)]
 pub struct LogTruncation {
     outages: Outages,

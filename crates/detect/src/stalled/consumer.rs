@@ -26,7 +26,7 @@ pub(super) struct Consumer {
     /// Only the one for its kind is used.
     #[serde(default, skip_serializing_if = "is_default")]
     projection: Projection,
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "is_default", deserialize_with = "Subscription::read")]
     pub(super) subscription: Subscription,
     /// The problem in the last round, as the summary after the name, with its default severity.
     #[serde(skip)]

@@ -1,6 +1,7 @@
 //! Decides which problem a persistent subscription has. Times are in milliseconds.
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use tidegate_event::Reading;
 
 use super::backlog::{Backlog, Growth, Measurement};
@@ -17,7 +18,7 @@ const CONNECTED_PENDING_AFTER: i64 = 120_000;
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Subscription {
-    #[serde(flatten)]
+    #[serde(flatten, skip_deserializing)]
     pub(super) progress: Progress,
     backlog: Backlog,
     /// The last low point of the backlog while it grew. The issue closes at half of it.
@@ -33,6 +34,13 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
+    /// Reads the saved form. With `serde_json`'s feature `arbitrary_precision`, `flatten` cannot read fractions.
+    pub(super) fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let saved = serde_json::Value::deserialize(deserializer)?;
+        let progress = Progress::deserialize(&saved).map_err(D::Error::custom)?;
+        Ok(Self { progress, ..Self::deserialize(&saved).map_err(D::Error::custom)? })
+    }
+
     pub(super) fn reset(&mut self) {
         self.progress.reset();
         self.backlog = Backlog::default();

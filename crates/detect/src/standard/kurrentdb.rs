@@ -45,6 +45,8 @@ pub(super) const THRESHOLDS: &[Standard] = &[
 impl Threshold {
     /// Returns the settings of `certificate-expiry`: the seconds since the certificate of a node expired, which are
     /// negative before. Opens 30 days before. Severity: warning, critical from 7 days before.
+    ///
+    /// **Inputs**: `kurrentdb.certificate.not_after`, in seconds since 1970.
     pub fn certificate_expiry() -> ThresholdBuilder {
         let metric = "kurrentdb.certificate.not_after";
         expiry("certificate-expiry", Measure::since(metric).with_reason(metric, "authority"), CERTIFICATE)
@@ -57,6 +59,8 @@ impl Threshold {
 
     /// Returns the settings of `license-expiry`, which are those of `certificate-expiry` for the license of a node. A rejected
     /// key counts as expired.
+    ///
+    /// **Inputs**: `kurrentdb.license.not_after`, in seconds since 1970.
     pub fn license_expiry() -> ThresholdBuilder {
         let metric = "kurrentdb.license.not_after";
         expiry("license-expiry", Measure::since(metric).with_reason(metric, "rejection"), LICENSE)
@@ -67,6 +71,8 @@ impl Threshold {
 
     /// Returns the settings of `not-measured`: the nodes that respond, but whose metrics cannot be read. Opens after 5
     /// minutes, closes at once. Severity: error.
+    ///
+    /// **Inputs**: `kurrentdb.metrics_missing`, 1 or 0.
     pub fn not_measured() -> ThresholdBuilder {
         let measure = Measure::value(METRICS_MISSING, "1").with_reason(METRICS_MISSING_REASON, "reason");
         Self::builder("not-measured", measure, Rule::consistently(0.0, Duration::from_mins(5)))
@@ -82,6 +88,8 @@ impl Threshold {
 
     /// Returns the settings of `node-restarting`: the starts of each node in the last 15 minutes. Opens at 3, closes at 0.
     /// It has recovered once the node has stayed up clearly longer than between its starts. Severity: error.
+    ///
+    /// **Inputs**: `kurrentdb.recent_starts`.
     pub fn node_restarting() -> ThresholdBuilder {
         let measure = Measure::value(RECENT_STARTS, "{start}").with_note(NEW_ADDRESS, "address");
         Self::builder("node-restarting", measure, Rule::at_once(2.0))
@@ -96,6 +104,8 @@ impl Threshold {
 
     /// Returns the settings of `projection-faulted`: the projections that an error has stopped. Opens and closes at once.
     /// Severity: error.
+    ///
+    /// **Inputs**: `kurrentdb.projection_status` with the labels `projection` and `status`.
     pub fn projection_faulted() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.projection_status", "1")
             .with_label("status", "Faulted")
@@ -115,6 +125,8 @@ impl Threshold {
 
     /// Returns the settings of `subscription-parked`: the parked messages of each persistent subscription. Opens after 10
     /// minutes with at least one, closes at 0. Severity: warning, critical from 100 if the number has grown.
+    ///
+    /// **Inputs**: `kurrentdb.persistent_sub_parked_messages` with the labels `event_stream_id` and `group_name`.
     pub fn subscription_parked() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.persistent_sub_parked_messages", "{message}")
             .with_note(PARKED_REASON, "reason")
@@ -137,6 +149,8 @@ impl Threshold {
 
     /// Returns the settings of `gc-pause`: the longest recent pause of a node for garbage collection. Opens above 0.7 s at
     /// once, unless the source marks it as a single one. Closes after 5 minutes below. Severity: warning.
+    ///
+    /// **Inputs**: `kurrentdb.gc_pause_duration_max_seconds`.
     pub fn gc_pause() -> ThresholdBuilder {
         let measure = Measure::value(GC_PAUSE, "s").with_replacement(GC_PAUSE_BEFORE_ELECTION);
         let refinements = Refinements {
@@ -160,6 +174,8 @@ impl Threshold {
 
     /// Returns the settings of `queue-delay`: the longest recent wait of a message in each queue of a node, or the
     /// time for which the queue has been blocked. Opens after 5 minutes above 1 s, closes after 5 minutes below. Severity: warning.
+    ///
+    /// **Inputs**: `kurrentdb.queue_queueing_duration_max_seconds`; optionally `kurrentdb.queue_blocked_seconds`.
     pub fn queue_delay() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.queue_queueing_duration_max_seconds", "s")
             .with_replacement(QUEUE_BLOCKED)
@@ -175,6 +191,8 @@ impl Threshold {
     /// Returns the settings of `projection-state-size`: the size of each projection's state, as a share of
     /// `MaxProjectionStateSize`. Opens above 50 %, below which KurrentDB does not report it. Severity: warning, critical from
     /// 90 %.
+    ///
+    /// **Inputs**: `kurrentdb.projection_state_size` and `kurrentdb.projection_state_size_bound`.
     pub fn projection_state_size() -> ThresholdBuilder {
         let size = "kurrentdb.projection_state_size";
         let limit = "kurrentdb.projection_state_size_bound";

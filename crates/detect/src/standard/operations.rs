@@ -21,6 +21,8 @@ impl Threshold {
     /// Returns the settings of `calls-failing`: the share of a node's gRPC calls in the last minute that time out, or that are
     /// appends and fail. Opens after 5 minutes above 1 % and with 5 failures a minute,
     /// closes after 5 minutes below. Severity: warning.
+    ///
+    /// **Inputs**: `kurrentdb.failed_calls`, from 0 to 1.
     pub fn calls_failing() -> ThresholdBuilder {
         let measure = Measure::value(FAILED_CALLS, "1").with_note(FAILED_CALLS_REASON, "reason");
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))
@@ -39,6 +41,8 @@ impl Threshold {
 
     /// Returns the settings of `scavenge-slow`: the seconds for which a node has been scavenging. Opens after a day, closes
     /// when the scavenge ends. Severity: warning.
+    ///
+    /// **Inputs**: `kurrentdb.maintenance_seconds` with the label `task="scavenge"`.
     pub fn scavenge_slow() -> ThresholdBuilder {
         let measure = Measure::value(MAINTENANCE, "s").with_label("task", "scavenge");
         Self::builder("scavenge-slow", measure, Rule::at_once(DAY))

@@ -23,6 +23,8 @@ pub(super) const THRESHOLDS: &[Standard] = &[
 impl Threshold {
     /// Returns the settings of `connector-failed`: the connectors that an error has stopped. Opens and closes at once.
     /// Severity: error.
+    ///
+    /// **Inputs**: `kurrentdb.connector_failed`, 1 or 0.
     pub fn connector_failed() -> ThresholdBuilder {
         let measure = Measure::value(CONNECTOR_FAILED, "1")
             .with_reason(CONNECTOR_FAULT, "reason")
@@ -43,6 +45,8 @@ impl Threshold {
 
     /// Returns the settings of `secondary-index-stalled`: the lag of a node's default secondary index while it makes no
     /// progress. Opens after 30 s above 5 minutes, closes at its next progress. Severity: warning.
+    ///
+    /// **Inputs**: `kurrentdb.secondary_index_stalled_seconds`.
     pub fn secondary_index_stalled() -> ThresholdBuilder {
         let open = Rule::consistently(300.0, Duration::from_secs(30));
         Self::builder("secondary-index-stalled", Measure::value(INDEX_STALLED, "s"), open)

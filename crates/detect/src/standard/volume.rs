@@ -23,6 +23,8 @@ impl Threshold {
     /// Returns the settings of `volume-missing`: the configured volumes that are not mounted, have turned read-only or do
     /// not respond. Opens after a minute, because some are mounted only after tidegate has started. Closes at once.
     /// Severity: error.
+    ///
+    /// **Inputs**: `system.filesystem.missing`, 1 or 0.
     pub fn volume_missing() -> ThresholdBuilder {
         let measure =
             Measure::value("system.filesystem.missing", "1").with_reason("system.filesystem.missing_reason", "reason");

@@ -40,7 +40,7 @@ impl Clock for WrongClock {
 
 async fn start(hours: i64) -> (World, MockSink, WrongClock, Running) {
     let (world, sink) = (World::new(), MockSink::new("ops"));
-    let clock = WrongClock { right: world.clock.clone(), seconds: Arc::new((hours * 3_600).into()) };
+    let clock = WrongClock { right: world.clock, seconds: Arc::new((hours * 3_600).into()) };
     let router = run(world.router().with_clock(clock.clone()).with_integration(integration("ops", &sink))).await;
     (world, sink, clock, router)
 }
@@ -84,7 +84,7 @@ async fn mute_keeps_its_length_when_the_clock_is_set_back() {
 async fn detector_keeps_counting_when_the_clock_is_set_back() {
     for step in [3, 15, 45, 65, 90, 500, 86_400] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
-        let clock = WrongClock { right: world.clock.clone(), seconds: Arc::new(step.into()) };
+        let clock = WrongClock { right: world.clock, seconds: Arc::new(step.into()) };
         let rule = Rule::consistently(2.0, Duration::from_mins(1));
         let detector = Threshold::builder("load", Measure::value(LEVEL, "1"), rule).build().expect("valid");
         let router = world.router_without_detector().with_clock(clock.clone()).with_detector(detector);

@@ -129,7 +129,7 @@ impl Clock for SleepingClock {
 async fn lease_expires_while_the_machine_sleeps() {
     let (world, requests, has_slept) = (World::new(), Arc::new(AtomicUsize::new(0)), Arc::default());
     let (lease, leased) = watch::channel(for_seconds(8));
-    let builder = world.router().with_clock(SleepingClock(world.clock.clone(), Arc::clone(&has_slept)));
+    let builder = world.router().with_clock(SleepingClock(world.clock, Arc::clone(&has_slept)));
     let router = run(builder.with_lease(leased).with_integration(two_requests(Arc::clone(&requests)))).await;
     router.publish(world.level("a", 0.9)).await;
     has_slept.store(true, Ordering::Relaxed);

@@ -15,6 +15,7 @@ mod detector_inputs;
 mod digest;
 mod drops;
 mod duplicates;
+mod embedding;
 mod escalations;
 mod essentials;
 mod evidence;

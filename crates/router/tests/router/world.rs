@@ -35,7 +35,7 @@ impl World {
     pub(crate) fn router_without_detector(&self) -> RouterBuilder {
         Router::builder()
             .with_storage(self.bulk.clone(), self.state.clone())
-            .with_clock(self.clock.clone())
+            .with_clock(self.clock)
             .with_random(Random::seeded(11))
     }
 

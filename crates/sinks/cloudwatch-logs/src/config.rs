@@ -7,6 +7,8 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 use crate::{CloudWatchLogs, CloudWatchLogsBuilder, Oversize};
 
 /// Settings of a CloudWatch Logs sink, as in a configuration file. `group_name` is required.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Keys")]
 pub struct CloudWatchLogsConfig {

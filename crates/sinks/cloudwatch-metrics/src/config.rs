@@ -9,6 +9,8 @@ use crate::{CloudWatchMetrics, CloudWatchMetricsBuilder, OnUnconfirmed};
 const NAMESPACE: &str = "tidegate";
 
 /// Settings of a CloudWatch metrics sink, as in a configuration file. All are optional.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Keys")]
 pub struct CloudWatchMetricsConfig {

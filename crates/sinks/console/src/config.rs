@@ -3,6 +3,8 @@ use serde::Deserialize;
 use crate::{Colour, Console, Screen};
 
 /// Settings of a console sink, as in a configuration file.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct ConsoleConfig {

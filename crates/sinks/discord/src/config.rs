@@ -9,6 +9,8 @@ use tidegate_sink::{Registration, Setup};
 use crate::Discord;
 
 /// Settings of a Discord sink, as in a configuration file. Requires `webhook_url`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

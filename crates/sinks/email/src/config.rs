@@ -30,6 +30,9 @@ const MAX_RECIPIENTS: usize = 100;
 const MAX_HEADER_BYTES: usize = 900;
 
 /// Settings of an e-mail sink, as in a configuration file. Requires `host`, `from` and `to`.
+///
+/// Only `tidegate::config` reads `subject`, `html` and the integration's keys, such as `source`, `min_severity` and
+/// `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

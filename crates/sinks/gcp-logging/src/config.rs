@@ -27,6 +27,8 @@ const MAX_RESPONSE: usize = 1024 * 1024;
 const MAX_ID: usize = 511;
 
 /// Settings of a Google Cloud Logging sink, as in a configuration file. Requires `project_id` and `service_account_key`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

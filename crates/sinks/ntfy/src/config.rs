@@ -12,6 +12,8 @@ const PUBLIC_SERVER: &str = "https://ntfy.sh";
 const TOPIC: &str = "1 to 64 letters, digits, `-` and `_`";
 
 /// Settings of an ntfy sink, as in a configuration file. Requires `topic`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -18,6 +18,9 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const CONCURRENCY: usize = 32;
 
 /// Settings of an Opsgenie sink, as in a configuration file. Requires an `api_key`.
+///
+/// Only `tidegate::config` reads `priority`, `responders`, `tags` and the integration's keys, such as `source`,
+/// `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct OpsgenieConfig {

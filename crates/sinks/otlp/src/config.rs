@@ -27,6 +27,8 @@ const PARALLEL_REQUESTS: u16 = 10;
 const CONCURRENCY: usize = 2;
 
 /// Settings of an OTLP sink, as in a configuration file. Requires `endpoint`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

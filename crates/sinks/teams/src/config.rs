@@ -12,6 +12,8 @@ use crate::Teams;
 const STORM_LIMIT: u16 = 3;
 
 /// Settings of a Microsoft Teams sink, as in a configuration file. Requires `webhook_url`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -19,6 +19,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const CHAT_ID: &str = "the ID of a chat, such as -1001234567890, or the name of a public channel, such as \"@ops\"";
 
 /// Settings of a Telegram sink, as in a configuration file. Requires `token` and `chat_id`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -17,6 +17,8 @@ use crate::{WebhookBuilder, WebhookConfig, WebhookSink};
 /// All settings of a webhook sink, as read from a configuration file. Requires `url`.
 ///
 /// In code, use [`WebhookSink::builder`], which has a method for each of them.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct WebhookSettings {

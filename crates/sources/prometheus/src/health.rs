@@ -56,6 +56,8 @@ pub(crate) fn signals(
 /// A detector for the targets of [`Prometheus`](crate::Prometheus) sources.
 ///
 /// It ignores gaps: each failed request is one, and would restart the count of failures.
+///
+/// **Inputs**: the result of each scrape, which only that source sends.
 #[derive(Debug)]
 pub struct TargetDetector(Threshold);
 

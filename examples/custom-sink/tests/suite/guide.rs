@@ -21,11 +21,15 @@ const FILES: [&str; 14] = [
 ];
 
 #[test]
-fn the_first_pages_quote_the_example_of_an_alert() {
+fn the_readme_quotes_the_example_of_a_cluster() {
+    let (_, code) = include_str!("../../../embed/src/bin/cluster.rs").split_once("\n\n").expect("a first comment");
+    assert!(include_str!("../../../../README.md").contains(&format!("```rust\n{code}```")));
+}
+
+#[test]
+fn the_crate_page_quotes_the_example_of_an_alert() {
     let program = include_str!("../../../embed/src/bin/alert.rs");
     let (_, code) = program.split_once("\n\n").expect("a first comment");
-    let readme = include_str!("../../../../README.md");
-    assert!(readme.contains(&format!("```rust\n{code}```")), "README.md");
     let page = include_str!("../../../../crates/tidegate/src/lib.rs");
     let lines = page.lines().filter_map(|line| line.strip_prefix("//!"));
     let page = lines.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect::<Vec<_>>().join("\n");

@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 
 use tidegate_status::{Status, StatusPage};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::site::Site;
@@ -53,4 +54,23 @@ async fn streams_end_when_the_server_stops() {
     stream.read_to_string(&mut rest).await.expect("the end of the stream");
     // The last chunk is missing if the server closes the connection after its time limit.
     assert!(rest.ends_with("0\r\n\r\n"), "{rest:?}");
+}
+
+#[tokio::test]
+async fn only_an_embedded_stream_ends_by_itself() {
+    let site = Site::start().await;
+    let mut own = subscribe(site.address).await;
+    let routes = Status::new(site.handle.clone()).with_page(StatusPage::new()).into_service();
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let address = listener.local_addr().expect("an address");
+    let (running, stopped) = oneshot::channel::<()>();
+    let server = axum::serve(listener, routes.into_make_service_with_connect_info::<SocketAddr>());
+    let serving = tokio::spawn(server.with_graceful_shutdown(async { _ = stopped.await }).into_future());
+    let mut embedded = subscribe(address).await;
+    drop(running);
+    read_to(&mut embedded, "data: reconnect").await;
+    timeout(TIMEOUT, serving).await.expect("the shutdown ends").expect("no panic").expect("no error");
+
+    site.open_issue("a").await;
+    read_to(&mut own, "data: now").await;
 }
