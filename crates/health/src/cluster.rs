@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_detect::internal::{Impact, safeguard};
+use tidegate_detect::internal::{Impact, is_outage, safeguard};
 use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
 
@@ -60,7 +60,7 @@ pub struct Details {
     pub projections: Vec<Consumer>,
     pub subscriptions: Vec<Consumer>,
     pub consumers: Vec<ConsumerLag>,
-    /// The first ones: open issues before pending ones, tidegate's own before other alerts, then by severity.
+    /// The first ones: open issues before pending ones, an outage first, tidegate's own before other alerts, then by severity.
     pub problems: Vec<Problem>,
     /// The values that have only just exceeded a threshold. They do not change the verdict.
     pub observations: Vec<Problem>,
@@ -142,7 +142,13 @@ impl<'a> Reader<'a> {
     pub fn details(&self, name: Option<Name>, mut parts: Parts<'_>, pending: Vec<(Name, PendingIssue)>) -> Details {
         let Self { handle, snapshot, now } = *self;
         parts.issues.sort_by_key(|issue| {
-            (issue.is_recovered(), issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at)
+            (
+                issue.is_recovered(),
+                !is_outage(issue),
+                issue.key.origin() != Origin::Own,
+                rank(Some(issue.severity)),
+                issue.opened_at,
+            )
         });
         let cluster = self.cluster(name, &parts);
         let consumers = consumers::list(handle.readings(), &cluster, &parts.issues, now);

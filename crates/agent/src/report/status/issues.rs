@@ -49,7 +49,13 @@ fn heading(issues: &[&IssueEvent], open: usize) -> String {
     let counts: Vec<_> =
         severities.filter_map(|same| Some(format!("{} {}", same.len(), same.first()?.severity.as_str()))).collect();
     let counts = if counts.is_empty() { String::new() } else { format!(" ({})", counts.join(", ")) };
-    format!("Open issues: {}{total}{counts}\n", issues.len())
+    let recovered = match issues.iter().filter(|issue| issue.is_recovered()).count() {
+        0 => String::new(),
+        1 => "; 1 has recovered and is closing".to_owned(),
+        count if count == issues.len() => format!("; all {count} have recovered and are closing"),
+        count => format!("; {count} have recovered and are closing"),
+    };
+    format!("Open issues: {}{total}{counts}{recovered}\n", issues.len())
 }
 
 fn singles<'a>(issues: &[&'a IssueEvent]) -> Vec<Vec<&'a IssueEvent>> {
@@ -108,7 +114,10 @@ fn write_group(text: &mut String, members: &[&IssueEvent], holds: &Holds) {
     let held: Vec<Hold<'_>> = members.iter().filter_map(|issue| holds::for_all(holds, issue)).collect();
     let muted = held.iter().filter(|hold| matches!(hold, Hold::Mute(_))).count();
     let inhibited = held.iter().filter(|hold| matches!(hold, Hold::Inhibited(_))).count();
-    for (count, state) in [(acknowledged, "acknowledged"), (muted, "muted"), (inhibited, "inhibited")] {
+    let recovered = members.iter().filter(|issue| issue.is_recovered()).count();
+    for (count, state) in
+        [(recovered, "recovered"), (acknowledged, "acknowledged"), (muted, "muted"), (inhibited, "inhibited")]
+    {
         if count > 0 {
             let _ = write!(text, "; {count} {state}");
         }
@@ -125,5 +134,26 @@ fn nodes(members: &[&IssueEvent]) -> String {
         0 => String::new(),
         1..=NODES => format!(" on {}", escape(&nodes.join(", "))),
         count => format!(" on {count} nodes"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate::event::Stability;
+    use tidegate_testkit::sample;
+
+    use super::*;
+
+    #[test]
+    fn heading_counts_the_recovered_issues() {
+        let (open, recovered) = (&sample::issue(), &sample::issue().with_stability(Stability::Recovering));
+        for (issues, end) in [
+            ([open, open, open], ""),
+            ([open, open, recovered], "; 1 has recovered and is closing"),
+            ([open, recovered, recovered], "; 2 have recovered and are closing"),
+            ([recovered; 3], "; all 3 have recovered and are closing"),
+        ] {
+            assert_eq!(heading(&issues, 3), format!("Open issues: 3 (3 warning){end}\n"));
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use askama::Template;
+use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::Impact;
 use tidegate_event::IssueEvent;
 use tidegate_health::Problem;
@@ -54,7 +55,8 @@ impl Overview {
             cards.push(Card { strip: Strip::new(&details.figures.uptime, now), incident, details });
         }
         cards.sort_by_key(|card| {
-            (Reverse(card.worst_issue().map(|issue| issue.severity)), card.details.verdict.state == State::Healthy)
+            let current = card.details.problems.iter().filter(|issue| !issue.recovered);
+            (Reverse(current.map(|issue| issue.severity).max()), card.details.verdict.state == State::Healthy)
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
     }
@@ -73,10 +75,12 @@ impl Card {
         }
     }
 
-    /// Returns the most severe open or pending issue that has not recovered.
+    /// Returns the outage, or else the most severe open or pending issue that has not recovered.
     fn worst_issue(&self) -> Option<&Problem> {
         let current = self.details.problems.iter().filter(|issue| !issue.recovered);
-        current.min_by_key(|issue| (Reverse(issue.severity), issue.muted, issue.pending))
+        current.min_by_key(|issue| {
+            (&*issue.kind != ClusterConsensus::UNAVAILABLE, Reverse(issue.severity), issue.muted, issue.pending)
+        })
     }
 
     /// Returns the line for a cluster without such an issue.

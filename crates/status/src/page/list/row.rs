@@ -29,7 +29,7 @@ pub(super) struct Row {
     /// The labels that all members share.
     pub(super) labels: Vec<(Name, Name)>,
     pub(super) acknowledged: usize,
-    /// The mute or inhibition of a single issue.
+    /// The mute, the inhibition or the other alert that holds it.
     pub(super) hold: Option<String>,
     pub(super) mark: Mark,
     /// Empty unless the row is opened.
@@ -50,6 +50,7 @@ impl Row {
         let began_at = issues.iter().map(|issue| issue.began_at()).min();
         // No integration has an empty name, so only holds for all integrations apply.
         let hold = holds.reason(first, "").filter(|_| fold.is_none() && !first.is_closed());
+        let mark = marks.read(issues).await?;
         Ok(Self {
             id: fold.map_or_else(|| first.episode.to_string(), |fold| format!("{fold:x}")),
             issue: first.clone(),
@@ -60,8 +61,8 @@ impl Row {
             title: title(first, issues),
             labels,
             acknowledged: issues.iter().filter(|issue| issue.acknowledgement().is_some()).count(),
-            hold: hold.map(|hold| hold.to_string()),
-            mark: marks.read(issues).await?,
+            hold: hold.map(|hold| hold.to_string()).or_else(|| mark.hold()),
+            mark,
             members: Vec::new(),
         })
     }
