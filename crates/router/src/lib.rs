@@ -93,7 +93,7 @@ pub use calls::Calls;
 pub use handle::{Handle, LogLines};
 pub use lease::Lease;
 pub use overrides::Overrides;
-pub use readings::{ClusterFigures, DailyPoint, DailyUptime, NodeStatus, Readings, VolumeFigures};
+pub use readings::{ClusterFigures, DailyPoint, DailyUptime, DailyUsage, NodeStatus, Readings, VolumeFigures};
 pub use response_times::ResponseTimes;
 pub use router::{OWN_KINDS, Router, RouterBuilder};
 #[doc(hidden)]

@@ -11,7 +11,7 @@ use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sa
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use clusters::Clusters;
-pub use figures::{ClusterFigures, DailyPoint, DailyUptime, VolumeFigures};
+pub use figures::{ClusterFigures, DailyPoint, DailyUptime, DailyUsage, VolumeFigures};
 use gossip::{Gossip, Pauses};
 use recent_lines::RecentLines;
 use series::Series;
@@ -31,6 +31,7 @@ mod series;
 mod tests;
 mod traces;
 mod uptime;
+mod usage;
 
 /// The limits for the memory: about 150 MB if all are reached, and 6 kB for a usual node.
 const MAX_NODES: usize = 10_000;
@@ -122,6 +123,8 @@ struct State {
     /// By metric: the threshold of each detector, and its overrides.
     limits: BTreeMap<Name, Vec<Limit>>,
     swept_at: DateTime<Utc>,
+    /// The last minute since 1970 that was added to the daily load and memory usage.
+    usage_minute: i64,
 }
 
 #[derive(Debug, Default)]
@@ -275,9 +278,13 @@ impl Readings {
         self.lock().clusters.daily.expire(now);
     }
 
-    /// Lets the next changes include the uptime since its last save.
-    pub(crate) fn save_uptime(&self) {
-        self.lock().clusters.save_uptime();
+    pub(crate) fn measure_usage(&self, now: DateTime<Utc>) {
+        self.lock().measure_usage(now);
+    }
+
+    /// Lets the next changes include the uptime and the usage since their last save.
+    pub(crate) fn save_clusters(&self) {
+        self.lock().clusters.save_all();
     }
 
     /// Returns up to `count` unsaved changes of the daily history.

@@ -22,6 +22,19 @@ function valueAt(plot, x) {
   return points.reduce((best, point) => (Math.abs(point[0] - x) < Math.abs(best[0] - x) ? point : best))[1];
 }
 
+/**
+ * Returns the time or the day at a share of the width, with its value.
+ * @param {HTMLElement} plot
+ * @param {number} share
+ */
+function textAt(plot, share) {
+  /** @type {string[]} */
+  const days = JSON.parse(plot.dataset.days ?? "[]");
+  if (days.length > 0) return days[Math.min(Math.floor(share * days.length), days.length - 1)];
+  const [start, , end] = [...plot.querySelectorAll("time")].map((time) => Date.parse(time.dateTime));
+  return `${new Date(start + share * (end - start)).toLocaleTimeString("en-GB")}: ${valueAt(plot, share * PLOT_WIDTH)}`;
+}
+
 /** @param {PointerEvent} event */
 function showPointer(event) {
   const svg = event.target instanceof Element ? event.target.closest(".plot svg") : null;
@@ -29,12 +42,10 @@ function showPointer(event) {
   if (!svg || !plot) return pointer.remove();
   const box = svg.getBoundingClientRect();
   const share = Math.min(Math.max((event.clientX - box.left) / box.width, 0), 1);
-  const [start, , end] = [...plot.querySelectorAll("time")].map((time) => Date.parse(time.dateTime));
-  const time = new Date(start + share * (end - start)).toLocaleTimeString("en-GB");
   const markers = [...svg.querySelectorAll("[data-text]")]
     .filter((marker) => Math.abs(marker.getBoundingClientRect().left - event.clientX) <= MARKER_REACH)
     .map((marker) => marker.getAttribute("data-text"));
-  pointerText.textContent = [`${time}: ${valueAt(plot, share * PLOT_WIDTH)}`, ...markers.slice(0, 3)].join("\n");
+  pointerText.textContent = [textAt(plot, share), ...markers.slice(0, 3)].join("\n");
   pointer.classList.toggle("right", event.clientX > innerWidth / 2);
   pointer.style.left = `${scrollX + box.left + share * box.width}px`;
   pointer.style.top = `${scrollY + box.top}px`;

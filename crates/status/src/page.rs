@@ -23,6 +23,7 @@ use layout::Layout;
 use mutes::Muted;
 
 mod acknowledgements;
+mod capacity;
 mod chart;
 mod clusters;
 mod coverage;

@@ -51,6 +51,19 @@ visit("the past outage has charts, log lines and commands, and all pages are acc
   assert.deepEqual(problems, []);
 });
 
+visit("a node is one row, the capacity has each day, and the watched kinds are folded", async (page) => {
+  await page.goto(`${demo.url}/clusters/orders`);
+  const rows = await page.locator(".trends").evaluateAll((nodes) =>
+    nodes.map((node) => new Set([...node.children].map((chart) => chart.getBoundingClientRect().top)).size),
+  );
+  assert.deepEqual(rows, [1, 1, 1]);
+  await page.getByRole("img", { name: /^30 days of load per core: .* of 30 days/ }).hover();
+  await page.locator(".pointer").getByText(/^\d{4}-\d\d-\d\d: average [\d.]+, busiest hour [\d.]+$/).waitFor();
+  assert.equal(await page.locator(".coverage .watched").isVisible(), false);
+  await page.getByText("kinds of issue watched").click();
+  await page.locator(".coverage .watched").waitFor();
+}, { width: 1280, height: 800 });
+
 visit("a phone collapses the healthy nodes, and keeps one open during an update", async (page) => {
   await page.goto(`${demo.url}/clusters/orders`);
   const charts = page.getByRole("img", { name: /^memory: / });

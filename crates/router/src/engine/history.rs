@@ -251,8 +251,12 @@ impl History {
             self.readings.expire_daily(now);
         }
         if is_last {
-            self.readings.save_uptime();
+            self.readings.save_clusters();
         }
         self.readings.take_changes(if is_last { usize::MAX } else { PER_TICK })
+    }
+
+    pub(super) fn measure_usage(&self, now: DateTime<Utc>) {
+        self.readings.measure_usage(now);
     }
 }

@@ -309,6 +309,7 @@ impl Engine {
             self.finish_restore();
         }
         self.storage.merge_unsaved(now);
+        self.history.measure_usage(date);
         if self.storage.has_room() {
             let is_catching_up = self.freezes.is_catching_up() || self.clocks.is_catching_up();
             self.step(|engine| engine.issues.tick(is_catching_up, date));

@@ -88,8 +88,9 @@ impl Clusters {
         }
     }
 
-    /// Lets the next save include the latest uptime of all polled clusters.
-    pub(super) fn save_uptime(&mut self) {
+    /// Lets the next save include the latest uptime and usage of all clusters.
+    pub(super) fn save_all(&mut self) {
+        self.daily.save_usage();
         for (resource, _) in self.all.iter().filter(|(_, cluster)| cluster.uptime.impact().is_some()) {
             self.daily.request_save(resource);
         }
@@ -165,6 +166,9 @@ impl Clusters {
             figures.bytes_per_day = history.days.average(now.date_naive());
             figures.days = history.days.until(now.date_naive());
             figures.uptime = history.uptime.until(now.date_naive());
+            if let Some(usage) = &history.usage {
+                [figures.core_load, figures.memory_usage] = usage.each_ref().map(|usage| usage.until(now.date_naive()));
+            }
             figures.last_scavenge_at = history.last_scavenge_at;
             figures.watched_since = history.watched_since;
         }

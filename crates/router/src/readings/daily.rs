@@ -8,9 +8,10 @@ use tidegate_store::Change;
 
 use super::days::{Days, KEPT_DAYS};
 use super::uptime::Measured;
+use super::usage::Usage;
 use super::{DailyPoint, DailyUptime, record};
 
-/// The limit for the memory: about 80 MB. It has room for four volumes on each node that has readings.
+/// The limit for the memory: about 90 MB. It has room for four volumes on each node that has readings.
 const MAX_HISTORIES: usize = 50_000;
 /// The time between two saves while a scavenge runs.
 const SCAVENGE_SAVE_SECONDS: i64 = 600;
@@ -19,11 +20,13 @@ const UPTIME_SAVE_SECONDS: i64 = 600;
 /// The same during an outage.
 const OUTAGE_SAVE_SECONDS: i64 = 60;
 
-/// The writes and the uptime of a cluster, or the used space of a volume. A volume has only `days`.
+/// The writes, uptime and usage of a cluster, or the used space of a volume. A volume has only `days`.
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) days: Days<DailyPoint>,
     pub(super) uptime: Days<DailyUptime>,
+    /// The load and the memory. Boxed, because most histories are those of volumes.
+    pub(super) usage: Option<Box<[Usage; 2]>>,
     /// The position in the log up to which the days count. The writes since the last save follow from it after a restart.
     pub(super) position: Option<(DateTime<Utc>, u64)>,
     pub(super) watched_since: Option<DateTime<Utc>>,
@@ -84,6 +87,30 @@ impl Daily {
         });
     }
 
+    /// Adds the load and the memory usage of a minute. If the cluster `is_polled`, the saves of its uptime include them.
+    pub(super) fn add_usage(
+        &mut self,
+        cluster: &Resource,
+        at: DateTime<Utc>,
+        values: [Option<f64>; 2],
+        is_polled: bool,
+    ) {
+        self.update(cluster, |history| {
+            for (usage, value) in history.usage.get_or_insert_default().iter_mut().zip(values) {
+                if let Some(value) = value {
+                    usage.add(at, value);
+                }
+            }
+            !is_polled && at.timestamp() % UPTIME_SAVE_SECONDS < 60
+        });
+    }
+
+    /// Lets the next save include all histories with a usage.
+    pub(super) fn save_usage(&mut self) {
+        let measured = self.histories.iter().filter(|(_, history)| history.usage.is_some());
+        self.unsaved.extend(measured.map(|(cluster, _)| cluster.clone()));
+    }
+
     /// Lets the next save include a history.
     pub(super) fn request_save(&mut self, resource: &Resource) {
         self.update(resource, |_| true);
@@ -134,7 +161,14 @@ impl Daily {
         self.remove(|_, history| {
             let noted = history.watched_since.max(history.last_scavenge_at).map(|at| at.date_naive());
             let monitored = history.uptime.all().last().map(|day| day.date);
-            let last = history.days.all().last().map(|point| point.date).max(noted).max(monitored);
+            let used = history
+                .usage
+                .as_deref()
+                .into_iter()
+                .flatten()
+                .filter_map(|usage| Some(usage.days.all().last()?.date))
+                .max();
+            let last = history.days.all().last().map(|point| point.date).max(noted).max(monitored).max(used);
             last.is_none_or(|last| (now.date_naive() - last).num_days() >= i64::from(KEPT_DAYS))
         });
     }

@@ -18,6 +18,10 @@ pub struct ClusterFigures {
     pub days: Vec<DailyPoint>,
     /// The monitored time and the outages on each of the last 30 days, oldest first. Days without data are missing.
     pub uptime: Vec<DailyUptime>,
+    /// The highest load per core among the members, on each of the last 30 days, oldest first. Days without data are missing.
+    pub core_load: Vec<DailyUsage>,
+    /// The same for the used share of the memory.
+    pub memory_usage: Vec<DailyUsage>,
     /// The volumes, by node and name.
     pub volumes: Vec<VolumeFigures>,
     /// The earliest expiry of a node's certificate.
@@ -93,6 +97,25 @@ pub struct DailyUptime {
 impl DailyUptime {
     /// The number of days that are kept.
     pub const DAYS: u8 = 30;
+}
+
+/// The load or the memory usage of a cluster on one day. In each minute, the member with the highest value counts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct DailyUsage {
+    /// The day in UTC.
+    pub date: NaiveDate,
+    /// The average of the measured minutes.
+    pub average: f64,
+    /// The highest average of a clock hour with at least 30 measured minutes. It is never below `average`.
+    pub busiest_hour: f64,
+    /// The measured minutes.
+    pub minutes: u16,
+}
+
+impl DailyUsage {
+    /// The `minutes` of a day without gaps.
+    pub const WHOLE_DAY: u16 = 1_440;
 }
 
 #[allow(clippy::ref_option, reason = "serde passes a reference to the field")]

@@ -1,6 +1,6 @@
 //! Fills the daily history of a simulated cluster with the days before its first measurement.
 
-use chrono::NaiveDate;
+use chrono::{DateTime, NaiveDate, Utc};
 use tidegate_detect::internal::Impact;
 use tidegate_event::Resource;
 
@@ -15,6 +15,12 @@ impl Readings {
         daily.watch(cluster, period.start);
         let measured = Measured { monitored: Some(period.clone()), interruptions: vec![(period, impact)] };
         daily.add_uptime(cluster, &measured, true);
+    }
+
+    /// Adds the load per core and the memory usage of a minute.
+    #[doc(hidden)]
+    pub fn add_past_usage(&self, cluster: &Resource, at: DateTime<Utc>, load: f64, memory: f64) {
+        self.lock().clusters.daily.add_usage(cluster, at, [Some(load), Some(memory)], true);
     }
 
     /// Adds the written bytes of a cluster on a day, or the used bytes of a volume.

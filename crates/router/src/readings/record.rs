@@ -7,25 +7,74 @@ use tidegate_event::Resource;
 use tidegate_store::{Change, Space};
 
 use super::daily::History;
-use super::days::Days;
-use super::{DailyPoint, DailyUptime};
+use super::days::{Day, Days};
+use super::usage::{Mean, Usage, UsageDay, thousandths};
+use super::{DailyPoint, DailyUptime, DailyUsage};
 
 pub(super) const PREFIX: &str = "daily/";
 pub(super) const MIB: f64 = 1_048_576.0;
 
+/// Each run of consecutive days: the first date, and a value for each day.
+type Runs<T> = Vec<(NaiveDate, Vec<T>)>;
+
+/// Keep its version: older binaries ignore a new field, but discard a record with another version.
 #[derive(Serialize, Deserialize)]
 struct Saved {
-    /// Each run of consecutive days: the first date, and the values in the unit of the resource.
-    days: Vec<(NaiveDate, Vec<i64>)>,
+    /// In the unit of the resource.
+    days: Runs<i64>,
     /// Each date with its monitored, outage and unreachable seconds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     uptime: Vec<(NaiveDate, [i32; 3])>,
+    /// The load and the memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    usage: Option<[SavedUsage; 2]>,
     #[serde(skip_serializing_if = "Option::is_none")]
     position: Option<(DateTime<Utc>, u64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     watched_since: Option<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_scavenge_at: Option<DateTime<Utc>>,
+}
+
+/// The values are in thousandths.
+#[derive(Serialize, Deserialize)]
+struct SavedUsage {
+    days: Runs<SavedDay>,
+    /// The start, the average and the minutes.
+    hour: Option<(DateTime<Utc>, i32, u16)>,
+}
+
+/// The average, the busiest hour, and the minutes of an incomplete day.
+#[derive(Serialize, Deserialize)]
+struct SavedDay(i32, i32, #[serde(default, skip_serializing_if = "Option::is_none")] Option<u16>);
+
+impl SavedUsage {
+    fn new(usage: &Usage) -> Self {
+        let day = |UsageDay { mean, busiest_hour, .. }: &UsageDay| {
+            SavedDay(
+                thousandths(mean.value),
+                thousandths(*busiest_hour),
+                (mean.minutes < DailyUsage::WHOLE_DAY).then_some(mean.minutes),
+            )
+        };
+        Self {
+            days: to_runs(&usage.days, day),
+            hour: usage.hour.map(|(start, mean)| (start, thousandths(mean.value), mean.minutes)),
+        }
+    }
+
+    fn restore(self) -> Usage {
+        let value = |thousandths: i32| thousandths as f32 / 1e3;
+        let mut days = Days::default();
+        for (date, SavedDay(average, busiest_hour, minutes)) in from_runs(self.days) {
+            let mean = Mean { value: value(average), minutes: minutes.unwrap_or(DailyUsage::WHOLE_DAY) };
+            *days.entry(date) = UsageDay { date, mean, busiest_hour: value(busiest_hour) };
+        }
+        Usage {
+            days,
+            hour: self.hour.map(|(start, average, minutes)| (start, Mean { value: value(average), minutes })),
+        }
+    }
 }
 
 impl Record for Saved {
@@ -42,13 +91,13 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
     }
     let Some(history) = history else { return Some(Change::delete(Saved::SPACE, key)) };
     let value = |point: &DailyPoint| (point.bytes / unit(resource)).round() as i64;
-    let runs = history.days.all().chunk_by(|before, after| before.date.succ_opt() == Some(after.date));
     let seconds = |day: &DailyUptime| {
         [day.monitored_seconds, day.outage_seconds, day.unreachable_seconds].map(|seconds| seconds.round() as i32)
     };
     let saved = Saved {
-        days: runs.filter_map(|run| Some((run.first()?.date, run.iter().map(value).collect::<Vec<_>>()))).collect(),
+        days: to_runs(&history.days, value),
         uptime: history.uptime.all().iter().map(|day| (day.date, seconds(day))).collect(),
+        usage: history.usage.as_ref().map(|usage| usage.each_ref().map(SavedUsage::new)),
         position: history.position,
         watched_since: history.watched_since,
         last_scavenge_at: history.last_scavenge_at,
@@ -60,10 +109,10 @@ pub(super) fn change(resource: &Resource, history: Option<&History>) -> Option<C
 pub(super) fn read(key: &str, bytes: &[u8]) -> Option<(Resource, History)> {
     let (cluster, node, part) = serde_json::from_str(key.strip_prefix(PREFIX)?).ok()?;
     let resource = Resource { cluster, node, part };
-    let Saved { days: runs, uptime: uptime_days, position, watched_since, last_scavenge_at } =
+    let Saved { days: runs, uptime: uptime_days, usage, position, watched_since, last_scavenge_at } =
         Saved::read(key, bytes).ok()?;
     let mut days = Days::<DailyPoint>::default();
-    for (date, value) in runs.into_iter().flat_map(|(first, values)| first.iter_days().zip(values)) {
+    for (date, value) in from_runs(runs) {
         days.entry(date).bytes += value as f64 * unit(&resource);
     }
     let mut uptime = Days::default();
@@ -71,7 +120,17 @@ pub(super) fn read(key: &str, bytes: &[u8]) -> Option<(Resource, History)> {
         let [monitored_seconds, outage_seconds, unreachable_seconds] = seconds.map(f64::from);
         *uptime.entry(date) = DailyUptime { date, monitored_seconds, outage_seconds, unreachable_seconds };
     }
-    Some((resource, History { days, uptime, position, watched_since, last_scavenge_at }))
+    let usage = usage.map(|saved| Box::new(saved.map(SavedUsage::restore)));
+    Some((resource, History { days, uptime, usage, position, watched_since, last_scavenge_at }))
+}
+
+fn to_runs<D: Day, T>(days: &Days<D>, value: impl Fn(&D) -> T) -> Runs<T> {
+    let runs = days.all().chunk_by(|before, after| before.date().succ_opt() == Some(after.date()));
+    runs.filter_map(|run| Some((run.first()?.date(), run.iter().map(&value).collect()))).collect()
+}
+
+fn from_runs<T>(runs: Runs<T>) -> impl Iterator<Item = (NaiveDate, T)> {
+    runs.into_iter().flat_map(|(first, values)| first.iter_days().zip(values))
 }
 
 /// Returns the bytes in one unit of a saved value. MiB halve the size of the many records of volumes.

@@ -37,8 +37,7 @@ impl Series {
         let value = sample.value();
         let pause = sample.at - self.last.at;
         let interval = self.interval.unwrap_or(STEP);
-        let is_gap = pause > MIN_GAP && pause * 2 / 5 > interval;
-        if is_gap {
+        if self.has_gap(sample.at) {
             self.gaps.push_back(self.last.at..sample.at);
             self.trace.interrupt();
         }
@@ -52,6 +51,12 @@ impl Series {
         if sample.at > self.last.at || (sample.at == self.last.at && value > self.last.value()) {
             self.last = sample.clone();
         }
+    }
+
+    /// Returns whether the next sample is overdue at this time.
+    pub(super) fn has_gap(&self, at: DateTime<Utc>) -> bool {
+        let pause = at - self.last.at;
+        pause > MIN_GAP && pause * 2 / 5 > self.interval.unwrap_or(STEP)
     }
 
     /// Returns the highest value of each minute, and the last one.

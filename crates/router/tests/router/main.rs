@@ -66,5 +66,6 @@ mod stores;
 mod stories;
 mod storm;
 mod timeline;
+mod usage;
 mod window;
 mod world;

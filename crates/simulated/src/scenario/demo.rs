@@ -3,7 +3,7 @@
 use std::f64::consts::TAU;
 use std::time::Duration;
 
-use chrono::{DateTime, NaiveTime, TimeDelta, Utc};
+use chrono::{DateTime, Datelike, NaiveTime, TimeDelta, Timelike, Utc};
 use tidegate_detect::internal::Impact;
 use tidegate_event::{Name, Resource};
 use tidegate_mock_kurrentdb::Cluster;
@@ -134,6 +134,10 @@ pub(crate) fn earlier_days(cluster: &Resource, start: DateTime<Utc>) -> Readings
 
     for day in (0..=first).map(midnight) {
         let days_left = (start - day).as_seconds_f64() / f64::from(DAY);
+        for at in (0..1_440).map(|minute| day + TimeDelta::minutes(minute)).take_while(|at| *at < start) {
+            let demand = demand(at) * (1.0 - days_left / 90.0);
+            readings.add_past_usage(cluster, at, 0.35 + 1.4 * demand, 0.64 + 0.18 * demand);
+        }
         readings.add_past_bytes(cluster, day.date_naive(), DAILY_BYTES * days_left.min(1.0));
         for node in NODES {
             let volume = cluster.clone().with_node(node).with_part(VOLUME);
@@ -141,4 +145,10 @@ pub(crate) fn earlier_days(cluster: &Resource, start: DateTime<Utc>) -> Readings
         }
     }
     readings
+}
+
+/// Returns the demand from 0 to 1. It peaks at noon, and is lower at weekends.
+fn demand(at: DateTime<Utc>) -> f64 {
+    let peak = if at.weekday().number_from_monday() > 5 { 0.45 } else { 1.0 };
+    peak * (f64::from(at.hour()) * TAU / 48.0).sin().powi(6)
 }

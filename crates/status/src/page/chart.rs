@@ -9,8 +9,8 @@ use tidegate_router::Course;
 
 use super::markers::Marker;
 
-const WIDTH: f64 = 600.0;
-const HEIGHT: f64 = 100.0;
+pub(super) const WIDTH: f64 = 600.0;
+pub(super) const HEIGHT: f64 = 100.0;
 /// A line that ends earlier than this before the chart does is followed by a gap.
 const SILENCE: TimeDelta = TimeDelta::minutes(3);
 
@@ -146,7 +146,7 @@ impl Chart {
 }
 
 /// Returns the next round number for the edge of a chart.
-fn round_up(value: f64, course: &Course) -> f64 {
+pub(super) fn round_up(value: f64, course: &Course) -> f64 {
     if value <= 0.0 {
         return 0.0;
     }
@@ -159,7 +159,7 @@ fn round_up(value: f64, course: &Course) -> f64 {
     [1.0, 2.0, 3.0, 5.0, 10.0].into_iter().map(|factor| factor * decade).find(|edge| *edge >= value).unwrap_or(value)
 }
 
-fn tenths(value: f64) -> f64 {
+pub(super) fn tenths(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 

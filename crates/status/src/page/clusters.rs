@@ -8,6 +8,7 @@ use axum::http::Uri;
 use tidegate_event::{IssueEvent, Name, Resource, figure};
 use tidegate_router::{Course, Coverage, DailyPoint, Mute};
 
+use super::capacity::Capacity;
 use super::chart::{Axis, Chart};
 use super::markers::IssueMarkers;
 use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, markers, mutes};
@@ -72,6 +73,8 @@ struct ClusterPage<'a> {
     /// The writes and the consumers.
     charts: Vec<Chart>,
     nodes: Page<Charted<'a>>,
+    /// `None` for the machines without a cluster.
+    capacity: Option<Capacity>,
     /// That of the cluster, or of each machine on the page.
     coverages: Vec<&'a Coverage>,
     mutes: Vec<Mute>,
@@ -164,6 +167,10 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         drawing,
         charts,
         nodes,
+        capacity: cluster
+            .name
+            .as_ref()
+            .map(|name| Capacity::of_cluster(monitor, name, &details.figures, &details.not_watched)),
         coverages,
         mutes,
     }))

@@ -13,6 +13,7 @@ use tidegate_event::{EpisodeId, IssueEvent, Link, Name, Reading};
 use tidegate_health::PostMortem;
 use tidegate_router::{Evidence, Mute, is_group};
 
+use super::capacity::Capacity;
 use super::chart::{Axis, Chart};
 use super::list::{self, Query};
 use super::{Html, Layout, Muted, Shared, history, html, issue, logs, markers, mutes};
@@ -35,6 +36,7 @@ struct IssuePage {
     groups: Vec<history::Group>,
     logs: Option<logs::Logs>,
     charts: Vec<Chart>,
+    capacity: Option<Capacity>,
     evidence: Evidence,
     mutes: Vec<Mute>,
 }
@@ -66,6 +68,7 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
         layout: Layout::new(&monitor, "Issue"),
         has_rule: monitor.handle.rule_names().contains(event.key.kind()),
         charts: draw(&monitor, event, &evidence).await,
+        capacity: Capacity::of_issue(&monitor, event),
         logs: logs::Logs::of(&monitor, event, &evidence).await,
         evidence,
         mutes: issues::active_mutes(&monitor).await?,

@@ -218,6 +218,6 @@ fn uptime_survives_a_stop_and_most_of_it_a_crash() {
         }
     }
     assert!(readings.take_changes(usize::MAX).is_empty(), "a round needs no save");
-    readings.save_uptime();
+    readings.save_clusters();
     assert_eq!(monitored(&restart(&readings)), Some(690.0));
 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_detect::{ClusterConsensus, Rule, Threshold};
-use tidegate_event::{Resource, Sample, Signal};
+use tidegate_detect::{ClusterConsensus, IssueDetails, Rule, Threshold};
+use tidegate_event::{IssueKey, Resource, Sample, Severity, Signal};
 use tidegate_router::Router;
 use tidegate_status::StatusPage;
 use tidegate_store::{MemoryLog, MemoryState, Space, StateStore as _};
@@ -127,4 +127,42 @@ async fn chart_marks_only_its_own_issues() {
     assert_eq!(markers, [0, 2, 1], "{page}");
     let collapsed: Vec<_> = nodes.iter().map(|node| node.contains("data-key=\"healthy\"")).collect();
     assert_eq!(collapsed, [true, true, false], "{page}");
+}
+
+#[tokio::test]
+async fn outage_comes_before_an_earlier_critical_issue() {
+    let site = start(memory("orders", "a", 60, 99.0).into()).await;
+    site.handle.publish([round(20, &ALONE), round(0, &ALONE)]).await.expect("the router runs");
+    let details = site.json("/api/v1/clusters/orders").await;
+    assert_eq!(details["problems"][0]["kind"], "cluster-unavailable");
+    let home = site.get("/").await.body;
+    let (card, _) = home.split_once("</section>").expect("a card");
+    assert!(card.contains("no writes") && !card.contains("Memory"), "{card}");
+}
+
+#[tokio::test]
+async fn capacity_is_on_the_cluster_page_and_on_a_memory_issue() {
+    let site = start(memory("orders", "a", 0, 95.0).into()).await;
+    let cluster = Resource::new().with_cluster("orders");
+    let [first, gap, last] = [3, 2, 1].map(|days| now() - chrono::TimeDelta::days(days));
+    site.handle.readings().add_past_usage(&cluster, first, 1.0, 0.5);
+    site.handle.readings().add_past_usage(&cluster, last, 3.0, 0.92);
+    let other = IssueDetails::new(Severity::Warning, "Backups fail");
+    site.handle.raise(IssueKey::new("backup", cluster), other).await.expect("raised");
+    let details = site.json("/api/v1/clusters/orders").await;
+    assert_eq!(details["figures"]["core_load"][1]["busiest_hour"], 3.0);
+    let [memory, other] =
+        [0, 1].map(|index| format!("/issues/{}", details["problems"][index]["episode"].as_str().expect("open")));
+    for path in ["/clusters/orders", &memory] {
+        let page = site.get(path).await.body;
+        for text in [
+            "average 2, busiest hour 3 (measured for 2 min)",
+            &format!("{}: no data", gap.date_naive()),
+            "class=\"value\" d=\"M522 100V50h16V100zM562 100V8h16V100z",
+            "busiest hour above 90 % on ",
+        ] {
+            assert!(page.contains(text), "{text}: {page}");
+        }
+    }
+    assert!(!site.get(&other).await.body.contains("busiest hour"));
 }
