@@ -35,7 +35,7 @@ const REMEDY: &str = "Find the client with the most connections or traffic, on t
 /// - **Missing data**: after a minute without measurements, the state is unknown.
 ///
 /// **Inputs**: `kurrentdb.current_incoming_grpc_calls` or `kurrentdb.kestrel_connections`; optionally
-/// `kurrentdb.incoming_grpc_calls` and `kurrentdb.io_events`.
+/// `kurrentdb.incoming_grpc_calls` with `kind="total"` and `kurrentdb.io_events` with `activity="written"`.
 #[derive(Debug)]
 pub struct ClientLeak {
     settings: ClientLeakBuilder,

@@ -59,7 +59,8 @@ const MAX_CONSUMERS: usize = 100_000;
 /// The issue belongs to the cluster, because only the leader measures.
 ///
 /// **Inputs**: the leader's `kurrentdb.projection_*` or `kurrentdb.persistent_sub_*` metrics, which [`Detector::inputs`]
-/// lists. For subscriptions, optionally log lines and the details from the KurrentDB source.
+/// lists, with the label `projection`, or `event_stream_id` and `group_name`. For subscriptions, optionally log lines and
+/// the details from the KurrentDB source.
 #[derive(Debug)]
 pub struct Stalled {
     settings: StalledBuilder,

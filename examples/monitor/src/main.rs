@@ -16,12 +16,14 @@ type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result {
-    // `tidegate::all_detectors()` adds outages, missing metrics, stalled subscriptions and more.
+    // `tidegate::all_detectors()` adds stalled subscriptions, replication lag and more.
     let detectors: Vec<Box<dyn Detector>> = vec![
         Box::new(Threshold::core_load().build()?),
         Box::new(Threshold::memory_usage().build()?),
         Box::new(Threshold::disk_usage().build()?),
         Box::new(ClusterConsensus::builder().build()?),
+        Box::new(ClusterConsensus::availability().build()?), // an outage is one critical alert
+        Box::new(Threshold::not_measured().build()?),        // the first three have no data
     ];
     let Some(path) = std::env::args().nth(1) else { return simulation::run(detectors).await };
     let Settings { state_dir, cluster, slack, opsgenie, logs, metrics } = Settings::read(&path)?;
@@ -44,7 +46,7 @@ async fn main() -> Result {
 
     // Your control plane reports a failed job like this. The router sends each ID once.
     let failure = ControlPlaneEvent::InstancesProvisionFailed;
-    handle.publish(failure.signals(failure.notification("job-1", "example", SystemClock::new().now()))).await?;
+    handle.publish([failure.notification("job-1", "example", SystemClock::new().now())]).await?;
 
     tokio::spawn(async move { tokio::signal::ctrl_c().await.map(|()| handle.stop()) });
     Ok(running.await??.into_result()?)

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::ControlPlaneEvent;
 use tidegate::serde_json::{self, Value, json};
@@ -54,7 +55,7 @@ async fn each_service_receives_its_events() -> Result<(), Box<dyn std::error::Er
         ["KURRENTDB_PASSWORD", "SLACK_TOKEN", "OPSGENIE_API_KEY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
     let mut command = Command::new(env!("CARGO_BIN_EXE_monitor"));
     command.arg("settings.json").current_dir(&directory).env_clear().envs(secrets.map(|name| (name, SECRET)));
-    let _program = Program(command.spawn()?);
+    let mut program = Program(command.stdout(Stdio::null()).spawn()?);
 
     let is_posted = |text| slack.messages().iter().any(|message| message.body().to_string().contains(text));
     let received = || {
@@ -67,12 +68,19 @@ async fn each_service_receives_its_events() -> Result<(), Box<dyn std::error::Er
         ]
     };
     let start = Instant::now();
-    while received().contains(&false) {
+    let mut is_stopping = false;
+    while program.0.try_wait()?.is_none() {
+        // The metrics wait for a minute, or for the end of the program.
+        if !is_stopping && matches!(received(), [true, true, true, true, _]) {
+            kill_process(Pid::from_child(&program.0), Signal::INT)?;
+            is_stopping = true;
+        }
         assert!(start.elapsed() < Duration::from_mins(2), "{:?}", received());
         writeln!(log, "{}", json!({ "@t": SystemClock::new().now(), "@mt": "A line of the server" }))?;
         cluster.advance(STEP);
         tokio::time::sleep(STEP).await;
     }
+    assert_eq!((program.0.wait()?.code(), received()), (Some(0), [true; 5]));
     Ok(())
 }
 

@@ -50,9 +50,9 @@ pub async fn serve(
     tracing::info!("the status page is at {page_url}");
 
     tokio::spawn(async move {
-        let result = server.with_graceful_shutdown(shutdown).await;
+        // It waits for the open requests, which can still raise issues. axum returns no error here.
+        let _ = server.with_graceful_shutdown(shutdown).await;
         alerts.stop();
-        result
     });
     running.await??.into_result()?;
     Ok(())

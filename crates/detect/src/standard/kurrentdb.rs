@@ -175,7 +175,8 @@ impl Threshold {
     /// Returns the settings of `queue-delay`: the longest recent wait of a message in each queue of a node, or the
     /// time for which the queue has been blocked. Opens after 5 minutes above 1 s, closes after 5 minutes below. Severity: warning.
     ///
-    /// **Inputs**: `kurrentdb.queue_queueing_duration_max_seconds`; optionally `kurrentdb.queue_blocked_seconds`.
+    /// **Inputs**: `kurrentdb.queue_queueing_duration_max_seconds` with the label `name`; optionally
+    /// `kurrentdb.queue_blocked_seconds`.
     pub fn queue_delay() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.queue_queueing_duration_max_seconds", "s")
             .with_replacement(QUEUE_BLOCKED)
@@ -192,7 +193,8 @@ impl Threshold {
     /// `MaxProjectionStateSize`. Opens above 50 %, below which KurrentDB does not report it. Severity: warning, critical from
     /// 90 %.
     ///
-    /// **Inputs**: `kurrentdb.projection_state_size` and `kurrentdb.projection_state_size_bound`.
+    /// **Inputs**: `kurrentdb.projection_state_size` with the label `projection`, and
+    /// `kurrentdb.projection_state_size_bound` with `bound="LIMIT"`.
     pub fn projection_state_size() -> ThresholdBuilder {
         let size = "kurrentdb.projection_state_size";
         let limit = "kurrentdb.projection_state_size_bound";

@@ -22,7 +22,8 @@ impl Threshold {
     /// appends and fail. Opens after 5 minutes above 1 % and with 5 failures a minute,
     /// closes after 5 minutes below. Severity: warning.
     ///
-    /// **Inputs**: `kurrentdb.failed_calls`, from 0 to 1.
+    /// **Inputs**: `kurrentdb.failed_calls`, from 0 to 1; optionally `kurrentdb.failed_calls_few`, which is 1 below 5
+    /// failures a minute.
     pub fn calls_failing() -> ThresholdBuilder {
         let measure = Measure::value(FAILED_CALLS, "1").with_note(FAILED_CALLS_REASON, "reason");
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))

@@ -24,7 +24,7 @@ impl Threshold {
     /// Returns the settings of `connector-failed`: the connectors that an error has stopped. Opens and closes at once.
     /// Severity: error.
     ///
-    /// **Inputs**: `kurrentdb.connector_failed`, 1 or 0.
+    /// **Inputs**: `kurrentdb.connector_failed` with the label `connector`, 1 or 0.
     pub fn connector_failed() -> ThresholdBuilder {
         let measure = Measure::value(CONNECTOR_FAILED, "1")
             .with_reason(CONNECTOR_FAULT, "reason")

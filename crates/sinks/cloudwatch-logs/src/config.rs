@@ -8,7 +8,8 @@ use crate::{CloudWatchLogs, CloudWatchLogsBuilder, Oversize};
 
 /// Settings of a CloudWatch Logs sink, as in a configuration file. `group_name` is required.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Keys")]
 pub struct CloudWatchLogsConfig {

@@ -10,7 +10,8 @@ const NAMESPACE: &str = "tidegate";
 
 /// Settings of a CloudWatch metrics sink, as in a configuration file. All are optional.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Keys")]
 pub struct CloudWatchMetricsConfig {

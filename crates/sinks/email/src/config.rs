@@ -31,8 +31,8 @@ const MAX_HEADER_BYTES: usize = 900;
 
 /// Settings of an e-mail sink, as in a configuration file. Requires `host`, `from` and `to`.
 ///
-/// Only `tidegate::config` reads `subject`, `html` and the integration's keys, such as `source`, `min_severity` and
-/// `update_interval`.
+/// Only `tidegate::config` reads `subject`, `html` and the integration's keys, such as `source` and `min_severity`. Any
+/// other deserializer ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

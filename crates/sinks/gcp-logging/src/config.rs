@@ -28,7 +28,8 @@ const MAX_ID: usize = 511;
 
 /// Settings of a Google Cloud Logging sink, as in a configuration file. Requires `project_id` and `service_account_key`.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -13,7 +13,8 @@ const TOPIC: &str = "1 to 64 letters, digits, `-` and `_`";
 
 /// Settings of an ntfy sink, as in a configuration file. Requires `topic`.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -19,8 +19,8 @@ const CONCURRENCY: usize = 32;
 
 /// Settings of an Opsgenie sink, as in a configuration file. Requires an `api_key`.
 ///
-/// Only `tidegate::config` reads `priority`, `responders`, `tags` and the integration's keys, such as `source`,
-/// `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads `priority`, `responders`, `tags` and the integration's keys, such as `source` and
+/// `min_severity`. Any other deserializer ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct OpsgenieConfig {

@@ -24,8 +24,8 @@ const CONCURRENCY: usize = 4;
 /// Settings of a PagerDuty sink, as in a configuration file. Requires `routing_key`.
 ///
 /// Only `tidegate::config` reads `api_key`, `api_endpoint`, `severity`, `class`, `component`, `group`, `details` and the
-/// integration's keys, such as `source`, `min_severity` and `update_interval`. In code, set the first two with the
-/// [builder](crate::PagerDutyBuilder).
+/// integration's keys, such as `source` and `min_severity`. Any other deserializer ignores them, like all unknown keys.
+/// In code, set the first two with the [builder](crate::PagerDutyBuilder).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct PagerDutyConfig {

@@ -26,8 +26,8 @@ const CONCURRENCY: usize = 4;
 /// Settings of a Slack sink, as in a configuration file. Requires either `channel_id` and `token`, or `webhook_url`.
 ///
 /// Only `tidegate::config` reads `updates`, `app_token`, `allowed_users`, `channel`, `mention` and the integration's
-/// keys, such as `source`, `min_severity` and `update_interval`. In code, set the first three with the
-/// [builder](crate::SlackBuilder).
+/// keys, such as `source` and `min_severity`. Any other deserializer ignores them, like all unknown keys. In code, set
+/// the first three with the [builder](crate::SlackBuilder).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct SlackConfig {

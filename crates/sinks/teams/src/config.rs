@@ -13,7 +13,8 @@ const STORM_LIMIT: u16 = 3;
 
 /// Settings of a Microsoft Teams sink, as in a configuration file. Requires `webhook_url`.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -20,7 +20,8 @@ const CHAT_ID: &str = "the ID of a chat, such as -1001234567890, or the name of 
 
 /// Settings of a Telegram sink, as in a configuration file. Requires `token` and `chat_id`.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

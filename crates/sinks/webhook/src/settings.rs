@@ -18,7 +18,8 @@ use crate::{WebhookBuilder, WebhookConfig, WebhookSink};
 ///
 /// In code, use [`WebhookSink::builder`], which has a method for each of them.
 ///
-/// Only `tidegate::config` reads the integration's keys, such as `source`, `min_severity` and `update_interval`.
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct WebhookSettings {
