@@ -211,10 +211,6 @@ impl Configuration {
             Err(_) if self.plan.shared_state().is_none() => None,
             tls => tls?,
         };
-        // An expired certificate must not stop the alerts.
-        if let Err(failure) = certificate::check_expiry(ServerKind::Status, tls.as_ref()) {
-            tracing::warn!("{failure}");
-        }
         let server_summary = summary::Server::new(&self.plan, tls.as_ref());
         let is_default = self.file.is_none();
         let storage = self.plan.storage().clone();
@@ -226,6 +222,7 @@ impl Configuration {
         self.file.iter().for_each(|file| integrations.configure(file));
         let mut reloader = Reloader::new(self.file, storage, stores.clone(), tests, integrations, tls.clone(), context);
         let first = first(&mut reloader, self.plan).await?;
+        reloader.sockets().warn_of_expiry();
         if let Some(address) = reloader.sockets().status.address() {
             server_summary.describe(&mut text, address);
         }

@@ -58,6 +58,15 @@ impl Sockets {
         Ok(Self { status: self.status.with_certificate_of(plan)?, nodes: self.nodes.with_certificate_of(plan)? })
     }
 
+    /// Logs the expired certificates. At the start, they must not stop the alerts.
+    pub(crate) fn warn_of_expiry(&self) {
+        for Socket { server, tls, .. } in [&self.status, &self.nodes] {
+            if let Err(failure) = certificate::check_expiry(*server, tls.as_ref()) {
+                tracing::warn!("{failure}");
+            }
+        }
+    }
+
     /// Returns the certificates that differ from those `before`; `None` stands for a removed one.
     pub(crate) fn renewed_since(&self, before: &Self) -> Vec<Option<Tls>> {
         let pairs = [(&self.status, &before.status), (&self.nodes, &before.nodes)];

@@ -105,7 +105,7 @@ choose_groups() {
 # Writes the new files to $work. The node's own configuration keeps its edits, and the other files that it names.
 prepare() {
   if is_own; then
-    cp -RLp "$etc"/* "$work"
+    find "$etc/" -mindepth 1 -maxdepth 1 -exec cp -RLp -t "$work" {} +
   else
     install -m 0640 "$here/tidegate.toml" "$work"
   fi
