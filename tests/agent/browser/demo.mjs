@@ -57,7 +57,7 @@ visit("a node is one row, the capacity has each day, and the watched kinds are f
     nodes.map((node) => new Set([...node.children].map((chart) => chart.getBoundingClientRect().top)).size),
   );
   assert.deepEqual(rows, [1, 1, 1]);
-  await page.getByRole("img", { name: /^30 days of load per core: .* of 30 days/ }).hover();
+  await page.getByRole("img", { name: /^30 days of load per core: .* days had an hour above 2/ }).hover();
   await page.locator(".pointer").getByText(/^\d{4}-\d\d-\d\d: average [\d.]+, busiest hour [\d.]+$/).waitFor();
   assert.equal(await page.locator(".coverage .watched").isVisible(), false);
   await page.getByText("kinds of issue watched").click();

@@ -107,8 +107,8 @@ pub struct DailyUsage {
     pub date: NaiveDate,
     /// The average of the measured minutes.
     pub average: f64,
-    /// The highest average of a clock hour with at least 30 measured minutes. It is never below `average`.
-    pub busiest_hour: f64,
+    /// The highest average of a clock hour with at least 30 measured minutes; `None` without such an hour.
+    pub busiest_hour: Option<f64>,
     /// The measured minutes.
     pub minutes: u16,
 }

@@ -46,14 +46,14 @@ struct SavedUsage {
 
 /// The average, the busiest hour, and the minutes of an incomplete day.
 #[derive(Serialize, Deserialize)]
-struct SavedDay(i32, i32, #[serde(default, skip_serializing_if = "Option::is_none")] Option<u16>);
+struct SavedDay(i32, Option<i32>, #[serde(default, skip_serializing_if = "Option::is_none")] Option<u16>);
 
 impl SavedUsage {
     fn new(usage: &Usage) -> Self {
         let day = |UsageDay { mean, busiest_hour, .. }: &UsageDay| {
             SavedDay(
                 thousandths(mean.value),
-                thousandths(*busiest_hour),
+                busiest_hour.map(thousandths),
                 (mean.minutes < DailyUsage::WHOLE_DAY).then_some(mean.minutes),
             )
         };
@@ -68,7 +68,7 @@ impl SavedUsage {
         let mut days = Days::default();
         for (date, SavedDay(average, busiest_hour, minutes)) in from_runs(self.days) {
             let mean = Mean { value: value(average), minutes: minutes.unwrap_or(DailyUsage::WHOLE_DAY) };
-            *days.entry(date) = UsageDay { date, mean, busiest_hour: value(busiest_hour) };
+            *days.entry(date) = UsageDay { date, mean, busiest_hour: busiest_hour.map(value) };
         }
         Usage {
             days,

@@ -19,7 +19,7 @@ pub(super) struct Series {
     pub(super) last: Sample,
     trace: Trace,
     /// The time of the first sample.
-    origin: DateTime<Utc>,
+    pub(super) origin: DateTime<Utc>,
     /// From the last sample before each gap to the first one after it.
     pub(super) gaps: VecDeque<Range<DateTime<Utc>>>,
     /// The usual time between two samples; `None` before the second one.

@@ -6,7 +6,7 @@ use chrono::{DateTime, NaiveDate, TimeDelta, Utc};
 use tidegate_event::{Name, Resource};
 
 use super::days::{Day, Days};
-use super::{DailyUptime, DailyUsage, Node, Nodes, Readings, State, index, node_resource};
+use super::{DailyUptime, DailyUsage, FIRST_ROUND, Node, Nodes, Readings, State, index, node_resource};
 
 /// The metrics of [`History::usage`](super::daily::History::usage).
 const METRICS: [&str; 2] = ["tidegate.core_load", "tidegate.memory_usage"];
@@ -25,7 +25,7 @@ pub(super) struct Usage {
 pub(super) struct UsageDay {
     pub(super) date: NaiveDate,
     pub(super) mean: Mean,
-    pub(super) busiest_hour: f32,
+    pub(super) busiest_hour: Option<f32>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -67,6 +67,8 @@ impl State {
         for cluster in clusters.into_iter().map(|name| Resource::new().with_cluster(name)) {
             let is_polled = self.nodes.of(&cluster.cluster).any(|(_, node)| node.gossip.is_some());
             let series = members(&self.nodes, &cluster).flat_map(|(_, node)| &node.series);
+            // After a start, the first gossip round may yet show that a machine is no member.
+            let series = series.filter(|(_, series)| is_polled || now - series.origin >= FIRST_ROUND);
             let highest = METRICS.map(index).map(|metric| {
                 let current = series.clone().filter(|((own, _), series)| Some(*own) == metric && !series.has_gap(now));
                 current.map(|(_, series)| series.last.value()).reduce(f64::max)
@@ -94,8 +96,8 @@ impl Usage {
             if let Some((_, mean)) = self.hour.filter(|(start, _)| start.date_naive() == day.date) {
                 day.add_hour(mean);
             }
-            let [average, busiest_hour] =
-                [day.mean.value, day.busiest_hour.max(day.mean.value)].map(|value| f64::from(thousandths(value)) / 1e3);
+            let round = |value| f64::from(thousandths(value)) / 1e3;
+            let (average, busiest_hour) = (round(day.mean.value), day.busiest_hour.map(round));
             DailyUsage { date: day.date, average, busiest_hour, minutes: day.mean.minutes }
         };
         self.days.until(today).into_iter().map(figures).collect()
@@ -105,7 +107,7 @@ impl Usage {
 impl UsageDay {
     fn add_hour(&mut self, hour: Mean) {
         if hour.minutes >= HALF_HOUR {
-            self.busiest_hour = self.busiest_hour.max(hour.value);
+            self.busiest_hour = Some(self.busiest_hour.unwrap_or_default().max(hour.value));
         }
     }
 }

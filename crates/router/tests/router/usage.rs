@@ -41,8 +41,11 @@ async fn minute(world: &World, router: &Running, nodes: &[(&str, f64, u64)]) {
     settle().await;
 }
 
-/// Returns the days of the load and the memory: the day of the month, the average, the busiest hour and the minutes.
-fn figures(world: &World, router: &Running) -> [Vec<(u32, f64, f64, u16)>; 2] {
+/// The day of the month, the average, the busiest hour and the minutes.
+type Day = (u32, f64, Option<f64>, u16);
+
+/// Returns the days of the load and the memory.
+fn figures(world: &World, router: &Running) -> [Vec<Day>; 2] {
     let figures = router.handle.readings().figures(Some(&"orders".into()), world.now());
     [figures.core_load, figures.memory_usage]
         .map(|days| days.iter().map(|day| (day.date.day(), day.average, day.busiest_hour, day.minutes)).collect())
@@ -71,8 +74,8 @@ async fn three_days_with_a_daily_peak_survive_a_restart_and_a_failover() {
         }
     }
     let [load, memory] = figures(&world, &router);
-    assert_eq!(load, [(1, 0.55, 1.7, 1_440), (2, 0.6, 2.9, 1_440), (3, 0.65, 4.1, 1_440)]);
-    assert_eq!(memory, [1, 2, 3].map(|day| (day, 0.61, 0.84, 1_440)));
+    assert_eq!(load, [(1, 0.55, Some(1.7), 1_440), (2, 0.6, Some(2.9), 1_440), (3, 0.65, Some(4.1), 1_440)]);
+    assert_eq!(memory, [1, 2, 3].map(|day| (day, 0.61, Some(0.84), 1_440)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -87,7 +90,7 @@ async fn silent_node_does_not_count_and_a_short_spike_is_no_hour() {
         };
         minute(&world, &router, nodes).await;
     }
-    assert_eq!(figures(&world, &router)[0], [(1, 2.0, 2.0, 70)]);
+    assert_eq!(figures(&world, &router)[0], [(1, 2.0, Some(1.0), 70)]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -107,6 +110,17 @@ async fn crash_loses_at_most_ten_minutes_and_a_stop_none() {
             router.stop().await;
         }
         let [load, _] = figures(&world, &run(world.router()).await);
-        assert!(matches!(load[..], [(1, 1.0, 1.0, saved)] if saved >= minutes), "{is_polled} {crashes}: {load:?}");
+        assert!(matches!(load[..], [(1, 1.0, None, saved)] if saved >= minutes), "{is_polled} {crashes}: {load:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn machine_does_not_count_before_the_first_gossip_round() {
+    let world = world();
+    let router = run(world.router()).await;
+    tokio::time::advance(Duration::from_secs(27)).await;
+    minute(&world, &router, &[("app", 9.0, 99)]).await;
+    poll(&world, &router).await;
+    minute(&world, &router, &[("a", 1.0, 50)]).await;
+    assert_eq!(figures(&world, &router)[0], [(1, 1.0, None, 1)]);
 }

@@ -167,10 +167,7 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         drawing,
         charts,
         nodes,
-        capacity: cluster
-            .name
-            .as_ref()
-            .map(|name| Capacity::of_cluster(monitor, name, &details.figures, &details.not_watched)),
+        capacity: cluster.name.as_ref().map(|name| Capacity::of_cluster(monitor, &snapshot, name)),
         coverages,
         mutes,
     }))

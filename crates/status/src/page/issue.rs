@@ -68,7 +68,7 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
         layout: Layout::new(&monitor, "Issue"),
         has_rule: monitor.handle.rule_names().contains(event.key.kind()),
         charts: draw(&monitor, event, &evidence).await,
-        capacity: Capacity::of_issue(&monitor, event),
+        capacity: Capacity::of_issue(&monitor, event).await,
         logs: logs::Logs::of(&monitor, event, &evidence).await,
         evidence,
         mutes: issues::active_mutes(&monitor).await?,

@@ -71,6 +71,8 @@ struct List {
     rows: Vec<Row>,
     /// The number of issues on all pages.
     total: usize,
+    /// The issues among them that only wait to close.
+    recovered: usize,
     next: Option<String>,
     counts: Counts,
     review: Option<Review>,
@@ -164,7 +166,8 @@ async fn list(monitor: &Monitor, query: Query, filter: IssueFilter) -> Result<Li
             }
             rows.push(row);
         }
-        Ok(List { rows, total: found.issues.len(), next, counts: found.counts, review })
+        let recovered = found.issues.iter().filter(|issue| !issue.is_closed() && issue.is_recovered()).count();
+        Ok(List { rows, total: found.issues.len(), recovered, next, counts: found.counts, review })
     };
     monitor.read(read).await
 }
@@ -199,11 +202,12 @@ impl IssuesPage {
             1 => format!("1 {view} issue"),
             total => format!("{total} {view} issues"),
         };
-        match self.list.counts.muted {
+        let heading = match self.list.counts.muted {
             _ if self.query.is_narrowed() => format!("{heading} found"),
             muted if muted > 0 && self.query.view == View::Open => format!("{heading}, {muted} muted"),
             _ => heading,
-        }
+        };
+        if self.list.recovered > 0 { format!("{heading}, {} recovered", self.list.recovered) } else { heading }
     }
 
     /// Returns the name, the link and the count of each view, and whether it is the current one.

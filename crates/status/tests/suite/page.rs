@@ -2,6 +2,7 @@
 
 mod access;
 mod acknowledgements;
+mod capacity;
 mod changes;
 mod clusters;
 mod description;

@@ -21,7 +21,7 @@ impl Mark {
         let reach = self.0.as_ref().filter(|reach| reach.verdict == ReachState::Muted)?;
         let reason = reach.with_stage(Stage::Held).find(|standing| standing.mute.is_none())?.reason.as_ref()?;
         // Of several issues, only the first held one has a reason.
-        Some(format!("{}: {reason}", if reach.count > 1 { "held, for example" } else { "held" }))
+        Some(format!("{}{reason}", if reach.count > 1 { "for example, " } else { "" }))
     }
 
     pub(super) fn details(&self) -> String {
@@ -62,8 +62,8 @@ mod tests {
         let mut reach = Reach::default();
         reach.standings = serde_json::from_value(standings).expect("valid");
         for (verdict, count, expected) in [
-            (ReachState::Muted, 1, Some("held: another alert covers it")),
-            (ReachState::Muted, 3, Some("held, for example: another alert covers it")),
+            (ReachState::Muted, 1, Some("another alert covers it")),
+            (ReachState::Muted, 3, Some("for example, another alert covers it")),
             (ReachState::Delivered, 1, None),
         ] {
             (reach.verdict, reach.count) = (verdict, count);

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_detect::{ClusterConsensus, IssueDetails, Rule, Threshold};
-use tidegate_event::{IssueKey, Resource, Sample, Severity, Signal};
+use tidegate_detect::{ClusterConsensus, Rule, Threshold};
+use tidegate_event::{Resource, Sample, Signal};
 use tidegate_router::Router;
 use tidegate_status::StatusPage;
 use tidegate_store::{MemoryLog, MemoryState, Space, StateStore as _};
@@ -17,7 +17,7 @@ use crate::client::TIMEOUT;
 const HEALTHY: [&str; 3] = ["LFF"; 3];
 const ALONE: [&str; 3] = ["FDD", "", ""];
 
-async fn start(signals: Vec<Signal>) -> Site {
+pub(super) async fn start(signals: Vec<Signal>) -> Site {
     start_with(&Arc::default(), signals).await
 }
 
@@ -33,7 +33,7 @@ async fn start_with(state: &Arc<MemoryState>, signals: Vec<Signal>) -> Site {
     site
 }
 
-fn memory(cluster: &str, node: &str, age: i64, percent: f64) -> [Signal; 2] {
+pub(super) fn memory(cluster: &str, node: &str, age: i64, percent: f64) -> [Signal; 2] {
     let node = Resource::new().with_cluster(cluster).with_node(node);
     let at = now() - chrono::TimeDelta::seconds(age);
     [("system.memory.total", 100.0), ("system.memory.used", percent)]
@@ -141,28 +141,11 @@ async fn outage_comes_before_an_earlier_critical_issue() {
 }
 
 #[tokio::test]
-async fn capacity_is_on_the_cluster_page_and_on_a_memory_issue() {
-    let site = start(memory("orders", "a", 0, 95.0).into()).await;
-    let cluster = Resource::new().with_cluster("orders");
-    let [first, gap, last] = [3, 2, 1].map(|days| now() - chrono::TimeDelta::days(days));
-    site.handle.readings().add_past_usage(&cluster, first, 1.0, 0.5);
-    site.handle.readings().add_past_usage(&cluster, last, 3.0, 0.92);
-    let other = IssueDetails::new(Severity::Warning, "Backups fail");
-    site.handle.raise(IssueKey::new("backup", cluster), other).await.expect("raised");
-    let details = site.json("/api/v1/clusters/orders").await;
-    assert_eq!(details["figures"]["core_load"][1]["busiest_hour"], 3.0);
-    let [memory, other] =
-        [0, 1].map(|index| format!("/issues/{}", details["problems"][index]["episode"].as_str().expect("open")));
-    for path in ["/clusters/orders", &memory] {
-        let page = site.get(path).await.body;
-        for text in [
-            "average 2, busiest hour 3 (measured for 2 min)",
-            &format!("{}: no data", gap.date_naive()),
-            "class=\"value\" d=\"M522 100V50h16V100zM562 100V8h16V100z",
-            "busiest hour above 90 % on ",
-        ] {
-            assert!(page.contains(text), "{text}: {page}");
-        }
+async fn heading_counts_the_recovered_issues() {
+    let site = Site::start().await;
+    for (age, percent) in [(120, 99.0), (90, 50.0), (60, 50.0), (30, 50.0), (0, 50.0)] {
+        let signals = [memory("orders", "a", age, percent), memory("orders", "b", age, 99.0)];
+        site.handle.publish(signals.concat()).await.expect("the router runs");
     }
-    assert!(!site.get(&other).await.body.contains("busiest hour"));
+    site.wait_for_text("/", "<h1>2 open issues, 1 recovered</h1>").await;
 }
