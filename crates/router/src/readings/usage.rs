@@ -35,7 +35,7 @@ pub(super) struct Mean {
 }
 
 impl Readings {
-    /// Returns the nodes that count for the [daily usage](DailyUsage) of a cluster.
+    /// Returns the nodes that count for the [daily usage](DailyUsage) of a cluster, sorted by name.
     #[doc(hidden)]
     pub fn members(&self, cluster: &Name) -> Vec<Resource> {
         let cluster = Resource::new().with_cluster(cluster.clone());

@@ -74,7 +74,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn member(&self, node: Option<&Name>) -> Option<&Resource> {
-        self.members.iter().find(|member| member.node.as_ref() == node)
+        self.members.get(self.members.binary_search_by_key(&node, |member| member.node.as_ref()).ok()?)
     }
 
     fn load_and_memory(&self) -> [Bars; 2] {

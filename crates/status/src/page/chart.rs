@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Days, NaiveDate, TimeDelta, Utc};
 use tidegate_event::Name;
-use tidegate_router::Course;
+use tidegate_router::{Course, DailyUptime};
 
 use super::markers::Marker;
 
@@ -143,6 +143,11 @@ impl Chart {
             description,
         }
     }
+}
+
+/// Returns the dates of a daily chart, oldest first.
+pub(super) fn last_days(today: NaiveDate) -> impl Iterator<Item = NaiveDate> {
+    (0..DailyUptime::DAYS).rev().filter_map(move |age| today.checked_sub_days(Days::new(age.into())))
 }
 
 /// Returns the next round number for the edge of a chart.

@@ -147,7 +147,7 @@ fn history_is_saved_rarely_and_deleted_after_90_days() {
 }
 
 #[test]
-fn history_of_1000_clusters_with_nine_volumes_each_is_below_11_mb() {
+fn history_of_1000_clusters_with_nine_volumes_each_is_below_12_mb() {
     let mut daily = Daily::default();
     let cluster = Resource::new().with_cluster("production-orders-0999");
     for day in 0..120 {
@@ -155,6 +155,9 @@ fn history_of_1000_clusters_with_nine_volumes_each_is_below_11_mb() {
         daily.add_scavenge(&cluster, at(day * DAY), true);
         let monitored = Some(at(day * DAY)..at((day + 1) * DAY - 1));
         daily.add_uptime(&cluster, &Measured { monitored, ..Measured::default() }, false);
+        for minute in 0..120 {
+            daily.add_usage(&cluster, at(day * DAY + minute * 60), [Some(12.345), Some(0.987)], true);
+        }
         for number in 0..9 {
             let node = cluster.clone().with_node(format!("node-{}.orders.example.com:2113", number / 3));
             daily.add_used(&node.with_part(format!("/var/lib/kurrentdb/{number}")), at(day * DAY), 8e12);
@@ -164,7 +167,7 @@ fn history_of_1000_clusters_with_nine_volumes_each_is_below_11_mb() {
     let changes = daily.take_changes(usize::MAX);
     assert_eq!(changes.len(), 10);
     let bytes: usize = changes.into_iter().map(|change| change.key.len() + change.value.expect("a value").len()).sum();
-    assert!((7_000_000..11_000_000).contains(&(bytes * 1_000)), "{bytes} bytes per cluster");
+    assert!((8_000_000..12_000_000).contains(&(bytes * 1_000)), "{bytes} bytes per cluster");
 }
 
 #[test]

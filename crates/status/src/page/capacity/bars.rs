@@ -1,11 +1,11 @@
 //! A chart with one bar for each of the last 30 days.
 
-use chrono::{NaiveDate, TimeDelta};
+use chrono::NaiveDate;
 use tidegate_event::figure;
 use tidegate_event::internal::Trace;
 use tidegate_router::{Course, DailyPoint, DailyUptime};
 
-use crate::page::chart::{HEIGHT, WIDTH, round_up, tenths};
+use crate::page::chart::{HEIGHT, WIDTH, last_days, round_up, tenths};
 
 const DAY_WIDTH: f64 = WIDTH / DailyUptime::DAYS as f64;
 
@@ -84,7 +84,7 @@ impl Bars {
 }
 
 pub(super) fn month(today: NaiveDate, bar: impl Fn(NaiveDate) -> Option<Bar>) -> Vec<(NaiveDate, Option<Bar>)> {
-    (0..DailyUptime::DAYS).rev().map(|age| today - TimeDelta::days(age.into())).map(|date| (date, bar(date))).collect()
+    last_days(today).map(|date| (date, bar(date))).collect()
 }
 
 fn highest(days: &[(NaiveDate, Option<Bar>)]) -> f64 {

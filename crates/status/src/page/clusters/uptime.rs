@@ -1,9 +1,11 @@
 //! The strip with the last 30 days of a cluster, and its uptime.
 
 use askama::Template;
-use chrono::{DateTime, Days, NaiveDate, NaiveTime, TimeDelta, Utc};
+use chrono::{DateTime, NaiveDate, NaiveTime, TimeDelta, Utc};
 use tidegate_event::figure;
 use tidegate_router::DailyUptime;
+
+use crate::page::chart::last_days;
 
 /// The height of a day. The template has the same.
 const HEIGHT: f64 = 24.0;
@@ -40,12 +42,10 @@ impl Strip {
         let monitored = Some(total(|day| day.monitored_seconds)).filter(|seconds| *seconds > 0.0)?;
         let outage = total(|day| day.outage_seconds);
         let unreachable = total(|day| day.unreachable_seconds);
-        let ages = (0..DailyUptime::DAYS).rev();
-        let dates = ages.filter_map(|age| now.date_naive().checked_sub_days(Days::new(age.into())));
         let day = |date| Day::new(date, uptime.iter().find(|day| day.date == date), now);
         let is_complete = TimeDelta::days(i64::from(DailyUptime::DAYS) - 2).as_seconds_f64() <= monitored;
         Some(Self {
-            days: dates.map(day).collect(),
+            days: last_days(now.date_naive()).map(day).collect(),
             share: share(monitored, outage + unreachable),
             outage: span(outage),
             unreachable: span(unreachable),
@@ -118,7 +118,7 @@ mod tests {
 
     fn day(age: u64, [monitored, outage, unreachable]: [f64; 3]) -> DailyUptime {
         let mut day = DailyUptime::default();
-        day.date = noon().date_naive() - Days::new(age);
+        day.date = noon().date_naive() - chrono::Days::new(age);
         day.monitored_seconds = monitored;
         day.outage_seconds = outage;
         day.unreachable_seconds = unreachable;
