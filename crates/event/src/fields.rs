@@ -221,12 +221,12 @@ impl Visitor<'_> for KeyEquals<'_> {
     }
 }
 
-/// Values nested deeper than 32 levels become their JSON text.
+/// Values nested deeper than 32 levels, and numbers beyond an `f64`, become their JSON text.
 impl From<Map<String, Value>> for Fields {
     fn from(map: Map<String, Value>) -> Self {
         let json = |value: &Value| Self::from_json(value.to_string());
         let whole = Value::Object(map);
-        // The second attempt cannot fail: a `Value` is valid JSON, and `shallow` limits its depth.
+        // The second attempt cannot fail: a `Value` is valid JSON, and `shallow` replaces the rest.
         json(&whole).or_else(|_| json(&shallow(whole, LEVELS))).unwrap_or_default()
     }
 }
@@ -236,6 +236,8 @@ fn shallow(value: Value, levels: usize) -> Value {
         Value::Array(_) | Value::Object(_) if levels == 0 => Value::String(value.to_string()),
         Value::Array(items) => items.into_iter().map(|item| shallow(item, levels - 1)).collect(),
         Value::Object(members) => members.into_iter().map(|(name, value)| (name, shallow(value, levels - 1))).collect(),
+        // Only `arbitrary_precision` allows such a number.
+        Value::Number(number) if number.as_f64().is_none() => Value::String(number.to_string()),
         plain => plain,
     }
 }

@@ -41,7 +41,9 @@ impl Golden {
         let text = || Value::from(std::str::from_utf8(request.body()).expect("text"));
         let body = serde_json::from_slice(request.body()).unwrap_or_else(|_| text());
         let (method, url) = (request.method().as_str(), request.uri().to_string());
-        json!({ "method": method, "url": url, "headers": headers, "body": body })
+        let mut json = json!({ "method": method, "url": url, "headers": headers, "body": body });
+        json.sort_all_objects(); // for `preserve_order`
+        json
     }
 }
 

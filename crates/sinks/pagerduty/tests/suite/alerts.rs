@@ -151,7 +151,8 @@ fn an_issue_without_texts_has_an_alert() {
     deliver(&service(), &delivery);
     let payload = &body(&delivery, &[])["payload"];
     assert_eq!((payload["summary"].as_str(), payload["source"].as_str()), (Some("unnamed issue"), Some("tidegate")));
-    let details: Vec<&String> = payload["custom_details"].as_object().expect("details").keys().collect();
+    let mut details: Vec<&String> = payload["custom_details"].as_object().expect("details").keys().collect();
+    details.sort();
     assert_eq!(details, ["episode", "event", "since"]);
 }
 

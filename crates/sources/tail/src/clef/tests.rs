@@ -31,8 +31,10 @@ fn converts_all_parts_of_a_line() {
     assert_eq!(record.level, Some(LogLevel::Warning));
     assert_eq!(record.message, "Node [n1] is DEAD  |");
     assert_eq!(record.exception.as_deref(), Some("a\n  b"));
+    // With `arbitrary_precision`, numbers are compared as text.
+    let ratio: serde_json::Number = "1e-07".parse().expect("a number");
     let fields = json!({
-        "node": "n1", "state": "DEAD", "SourceContext": "Gossip", "Ratio": 1e-7, "Big": u64::MAX, "Sub": {"a": [1]}
+        "node": "n1", "state": "DEAD", "SourceContext": "Gossip", "Ratio": ratio, "Big": u64::MAX, "Sub": {"a": [1]}
     });
     assert_eq!(serde_json::Value::Object(record.fields.to_map()), fields);
     assert!(record.flags.is_empty());

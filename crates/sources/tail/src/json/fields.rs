@@ -70,7 +70,7 @@ mod tests {
     fn rewrites_values_that_could_not_be_parsed_again() {
         let value = |line| Value::Object(read(line).to_map());
         assert_eq!(value("{\"a\":\"x\ty\",\"b\":1}"), json!({"a": "x\ty", "b": 1}), "an unescaped tab");
-        assert_eq!(value(r#"{"a":1e400,"b":1}"#), json!({"a": "1e400", "b": 1}));
+        assert_eq!(value(r#"{"a":1e+400,"b":1}"#), json!({"a": "1e+400", "b": 1}));
         assert_eq!(value(r#"{"a":"\ud83dx","\ude00":1}"#), json!({"a": "\u{FFFD}x", "\u{FFFD}": 1}));
         let deep = format!("{{\"a\":{}{},\"b\":1}}", "[".repeat(200), "]".repeat(200));
         assert_eq!(read(&deep).get("b"), Some(json!(1)));
