@@ -9,7 +9,7 @@ use tidegate_event::IssueEvent;
 use tidegate_mock_kurrentdb::{Cluster, Nodes, State};
 use tidegate_source_tail::Clef;
 use tidegate_testkit::TokioClock;
-use tokio::time::sleep_until;
+use tokio::time::{Instant, sleep_until};
 
 use crate::agent::Agent;
 use crate::plan::{GAP, MINUTE, Stretch};
@@ -40,6 +40,7 @@ pub(crate) struct Player {
     _listening: Nodes,
     agent: Agent,
     clock: TokioClock,
+    started: Instant,
     random: Random,
     observes_every_second: bool,
     second: u32,
@@ -55,12 +56,13 @@ impl Player {
         cluster.keep_monitored_metrics();
         day::set_load(&cluster, 0, &mut random);
         let addresses = [11, 12, 13].map(|host| format!("{}{host}:2113", own_network()).parse().expect("an address"));
-        let clock = TokioClock::starting_at(START);
+        let (clock, started) = (TokioClock::starting_at(START), Instant::now());
         Self {
             _listening: cluster.serve_at(&addresses).await.expect("free addresses"),
             agent: Agent::new(seed, &cluster, clock).await,
             cluster,
             clock,
+            started,
             random,
             observes_every_second,
             second: 0,
@@ -121,7 +123,7 @@ impl Player {
             day::set_load(&self.cluster, self.second, &mut self.random);
             self.cluster.skip(SECOND * seconds);
         }
-        sleep_until(self.clock.1 + SECOND * self.second).await;
+        sleep_until(self.started + SECOND * self.second).await;
     }
 
     async fn observe_until(&mut self, end: u32) {
@@ -136,7 +138,7 @@ impl Player {
             self.record.observed += 1;
             self.agent.run().await;
         }
-        let start = self.clock.1 + SECOND * self.second;
+        let start = self.started + SECOND * self.second;
         for step in 1..=STEPS_PER_SECOND {
             sleep_until(start + SECOND * step / STEPS_PER_SECOND).await;
         }
