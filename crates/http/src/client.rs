@@ -8,7 +8,6 @@ mod pool;
 mod port;
 mod proxy;
 mod redirect;
-mod replay;
 mod request;
 pub(crate) mod resolver;
 pub(crate) mod streaming;

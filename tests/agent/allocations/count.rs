@@ -23,8 +23,9 @@ use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::wait_until;
 
-const LINE: Cost = Cost { allocations: 7.4, bytes: 3335.0 };
-const ALERT: Cost = Cost { allocations: 163.3, bytes: 69_787.0 };
+// The bytes include the 64 KiB that hyper reserves for the headers of each response.
+const LINE: Cost = Cost { allocations: 7.4, bytes: 4880.0 };
+const ALERT: Cost = Cost { allocations: 163.3, bytes: 135_323.0 };
 
 /// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
 const LINES: usize = 3_500;

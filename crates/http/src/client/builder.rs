@@ -27,7 +27,7 @@ const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
 /// The size of a small read buffer, in bytes.
 const SMALL_BUFFER: usize = 16 * 1024;
 
-/// The most headers of a response.
+/// The most headers of a response. hyper allocates room for all of them for each response.
 const MAX_HEADERS: usize = 1024;
 
 /// The most headers of a web page.
@@ -216,13 +216,12 @@ impl HttpTransportBuilder {
         protocol
             .allow_spaces_after_header_name_in_responses(true)
             .allow_obsolete_multiline_headers_in_responses(true)
-            .ignore_invalid_headers_in_responses(true);
+            .ignore_invalid_headers_in_responses(true)
+            .max_headers(if self.reads_pages { MAX_PAGE_HEADERS } else { MAX_HEADERS });
         let settings = Arc::new(Settings {
             tls: Arc::new(tls.config),
             authorities: tls.authorities,
             protocol,
-            max_headers: if self.reads_pages { MAX_PAGE_HEADERS } else { MAX_HEADERS },
-            expects_many_headers: false.into(),
             plain_servers: PlainServers::default(),
             proxies,
             resolver,

@@ -40,9 +40,6 @@ pub(super) struct Settings {
     pub(super) tls: Arc<rustls::ClientConfig>,
     pub(super) authorities: Authorities,
     pub(super) protocol: http1::Builder,
-    pub(super) max_headers: usize,
-    /// Whether a response may have exceeded hyper's default limit for headers.
-    pub(super) expects_many_headers: AtomicBool,
     pub(super) plain_servers: PlainServers,
     pub(super) proxies: Proxies,
     pub(super) resolver: Resolver,
@@ -78,13 +75,6 @@ impl ConnectError {
 }
 
 impl Settings {
-    /// Returns the protocol with room for `max_headers`, which hyper allocates for each response.
-    pub(super) fn protocol_for_many_headers(&self) -> http1::Builder {
-        let mut protocol = self.protocol.clone();
-        protocol.max_headers(self.max_headers);
-        protocol
-    }
-
     pub(super) async fn connect(&self, address: &Uri) -> Result<Stream, ConnectError> {
         let deadline = Instant::now() + self.timeout;
         let Some(proxy) = self.proxies.select(address).map_err(ConnectError::io)? else {
@@ -213,7 +203,7 @@ impl Service<Name> for Resolved {
     }
 }
 
-pub(super) trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
+trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 
@@ -238,7 +228,7 @@ pub(super) struct Traffic {
 }
 
 impl Stream {
-    pub(super) fn new(io: Box<dyn Io>, is_forwarded: bool) -> Self {
+    fn new(io: Box<dyn Io>, is_forwarded: bool) -> Self {
         Self { io, is_forwarded, traffic: Arc::default() }
     }
 }

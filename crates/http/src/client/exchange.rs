@@ -13,15 +13,14 @@ use http::uri::Scheme;
 use http::{HeaderValue, Method, Request, Response, Uri};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
-use hyper::client::conn::http1::{Connection, Parts};
+use hyper::client::conn::http1::Connection;
 use hyper_util::rt::TokioIo;
 use tidegate_base::task::yield_once;
 use tokio::time::timeout;
 
 use super::HttpTransport;
-use super::connector::{ConnectError, Stream, Traffic};
+use super::connector::{ConnectError, Stream};
 use super::failure::Failure;
-use super::replay::replay;
 use crate::MayBeCut;
 use crate::body::{CutBody, is_whole_json};
 
@@ -32,14 +31,6 @@ enum Attempt {
     Answered(Response<Bytes>),
     /// The server had closed the connection, so nothing was sent.
     Unsent(Outgoing, hyper::Error),
-}
-
-/// The state of hyper's session on a stream.
-#[expect(clippy::large_enum_variant, reason = "a box would cost an allocation for each request")]
-enum Session {
-    Open(Connection<TokioIo<Stream>, Full<Bytes>>),
-    /// The stream and the unparsed input. The stream closes when it is dropped.
-    Ended(Parts<TokioIo<Stream>>),
 }
 
 /// The progress of an exchange. It outlasts one that fails or times out.
@@ -175,15 +166,9 @@ impl HttpTransport {
         }
         let is_upgrade = request.headers().contains_key(UPGRADE);
         let traffic = Arc::clone(&stream.traffic);
-        let method = request.method().clone();
-        let allows_many_headers = is_upgrade || self.settings.expects_many_headers.load(Ordering::Relaxed);
-        let mut protocol = if allows_many_headers {
-            self.settings.protocol_for_many_headers()
-        } else {
-            self.settings.protocol.clone()
-        };
+        let mut protocol = self.settings.protocol.clone();
         // Some embedded servers recognise only `Host`, not `host`. Receivers of webhooks may depend on lower case.
-        protocol.title_case_headers(method == Method::GET && !is_upgrade);
+        protocol.title_case_headers(request.method() == Method::GET && !is_upgrade);
         let (mut sender, connection) = protocol.handshake(TokioIo::new(stream)).await?;
         let response = sender.try_send_request(request);
         let needs_data = AtomicBool::new(false);
@@ -200,45 +185,16 @@ impl HttpTransport {
             tokio::spawn(connection.with_upgrades());
             return attempt.await;
         }
-        let (attempt, session) = drive(connection, attempt, &traffic, &needs_data).await;
-        let is_flushed = traffic.is_flushed.load(Ordering::Relaxed);
-        // hyper's client does not distinguish too many headers from other parse errors.
-        let may_have_many_headers = !allows_many_headers && attempt.as_ref().is_err_and(hyper::Error::is_parse);
-        if may_have_many_headers {
-            self.settings.expects_many_headers.store(true, Ordering::Relaxed);
-        }
-        match session {
-            Some(Session::Open(connection)) if sender.is_ready() && is_flushed => {
+        let (attempt, connection) = drive(connection, attempt, &needs_data).await;
+        match connection {
+            Some(connection) if sender.is_ready() && traffic.is_flushed.load(Ordering::Relaxed) => {
                 self.pool.put(address, connection.into_parts().io.into_inner());
             }
             // A server can respond before it has read the body, and still needs the rest.
-            Some(Session::Open(connection)) => drop(tokio::spawn(timeout(self.timeout, connection))),
-            // A request that is only partly sent fails instead. Its retry has the higher limit.
-            Some(Session::Ended(parts)) if may_have_many_headers && is_flushed => {
-                let stream = replay(parts.read_buf, parts.io.into_inner());
-                return Box::pin(self.read_replay(stream, method, progress)).await.map(Attempt::Answered);
-            }
-            Some(Session::Ended(_)) | None => {}
+            Some(connection) => drop(tokio::spawn(timeout(self.timeout, connection))),
+            None => {}
         }
         attempt
-    }
-
-    /// Reads the response from a [`replay`]. The request's `method` determines whether it has a body.
-    async fn read_replay(
-        &self,
-        stream: Stream,
-        method: Method,
-        progress: &mut Progress,
-    ) -> hyper::Result<Response<Bytes>> {
-        let traffic = Arc::clone(&stream.traffic);
-        let protocol = self.settings.protocol_for_many_headers();
-        let (mut sender, connection) = protocol.handshake(TokioIo::new(stream)).await?;
-        let mut request = Outgoing::default();
-        *request.method_mut() = method;
-        let response = sender.send_request(request);
-        let needs_data = AtomicBool::new(false);
-        let read = async { self.read(response.await?, &needs_data, progress).await };
-        drive(connection, read, &traffic, &needs_data).await.0
     }
 
     /// Reads the body. Sets `needs_data` each time that it begins to wait for the next part.
@@ -261,36 +217,23 @@ impl HttpTransport {
     }
 }
 
-/// Runs the input and output of `connection` until `work` is done.
+/// Runs the input and output of `connection` until `work` is done. Returns the connection too, if it is still open.
 ///
 /// It reads all parts of a body that have arrived. If it yielded after each, the bodies of all requests would be in memory at once.
 async fn drive<T>(
     connection: Connection<TokioIo<Stream>, Full<Bytes>>,
     work: impl Future<Output = T>,
-    traffic: &Traffic,
     needs_data: &AtomicBool,
-) -> (T, Option<Session>) {
+) -> (T, Option<Connection<TokioIo<Stream>, Full<Bytes>>>) {
     let mut connection = Some(connection);
-    let mut ended = None;
     let mut work = pin!(work);
     let mut result = None;
     poll_fn(|context| {
         loop {
             // An error of the connection also fails the response.
-            let done = connection.take_if(|connection| {
-                // A replay needs the stream open, but only hyper's shutdown sends the rest of a body.
-                if traffic.is_flushed.load(Ordering::Relaxed) {
-                    connection.poll_without_shutdown(context).is_ready()
-                } else {
-                    Pin::new(connection).poll(context).is_ready()
-                }
-            });
-            if let Some(done) = done {
-                ended = Some(done.into_parts());
-            }
+            connection.take_if(|connection| Pin::new(connection).poll(context).is_ready());
             if let Some(result) = result.take() {
-                let session = connection.take().map(Session::Open).or(ended.take().map(Session::Ended));
-                return Poll::Ready((result, session));
+                return Poll::Ready((result, connection.take()));
             }
             match work.as_mut().poll(context) {
                 // The connection runs once more, to get ready for the next request.

@@ -31,8 +31,7 @@ where
     let stream = transport.settings.connect_directly(address).await;
     let stream = stream.map_err(|error| route.connect_error(&error, &peer(address)))?;
     let failed = |error| route.error(&Failure::Http(error));
-    let protocol = transport.settings.protocol_for_many_headers();
-    let (mut sender, connection) = protocol.handshake(TokioIo::new(stream)).await.map_err(failed)?;
+    let (mut sender, connection) = transport.settings.protocol.handshake(TokioIo::new(stream)).await.map_err(failed)?;
     // The task ends when the request or its response is dropped. They receive its errors.
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(failed)

@@ -217,9 +217,8 @@ async fn reuses_connections_to_a_server_with_many_headers() {
     let (listener, url) = listen();
     let response = head_with_headers(200) + "hello";
     let server = async {
-        answer(&mut accept(&listener).await, response.as_bytes(), Duration::ZERO).await;
         let mut stream = accept(&listener).await;
-        for _ in 0..2 {
+        for _ in 0..3 {
             answer(&mut stream, response.as_bytes(), Duration::ZERO).await;
         }
     };
@@ -233,15 +232,11 @@ async fn reuses_connections_to_a_server_with_many_headers() {
 }
 
 #[tokio::test]
-async fn retry_succeeds_after_an_early_response_with_many_headers() {
+async fn accepts_an_early_response_with_many_headers() {
     let (listener, url) = listen();
     let response = head_with_headers(200) + "hello";
     let transport = transport();
-    let attempt = async || {
-        let server =
-            async { answer(&mut accept(&listener).await, response.as_bytes(), Duration::from_millis(200)).await };
-        tokio::join!(transport.send(post_to(&url, &"x".repeat(8 << 20))), server).0
-    };
-    failed(attempt().await, TransportErrorKind::Interrupted);
-    assert_eq!(attempt().await.expect("a response").body(), "hello");
+    let server = async { answer(&mut accept(&listener).await, response.as_bytes(), Duration::from_millis(200)).await };
+    let (sent, ()) = tokio::join!(transport.send(post_to(&url, &"x".repeat(8 << 20))), server);
+    assert_eq!(sent.expect("a response").body(), "hello");
 }
