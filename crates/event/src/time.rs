@@ -26,16 +26,21 @@ pub fn truncate(at: DateTime<Utc>) -> DateTime<Utc> {
 /// Formats a time: `2026-11-24T03:00:00.000Z`.
 #[must_use]
 pub fn format(at: DateTime<Utc>) -> String {
-    format_fast(at).unwrap_or_else(|| at.to_rfc3339_opts(SecondsFormat::Millis, true))
+    format_in(&mut [0; 24], at).into_owned()
+}
+
+/// Formats a time, in `buffer` if possible.
+fn format_in(buffer: &mut [u8; 24], at: DateTime<Utc>) -> Cow<'_, str> {
+    format_fast(buffer, at).map_or_else(|| at.to_rfc3339_opts(SecondsFormat::Millis, true).into(), Cow::Borrowed)
 }
 
 /// Formats a time four times as fast as chrono, because every log line and sample has one. Returns `None` for leap
 /// seconds and for years outside 0 to 9999.
-fn format_fast(at: DateTime<Utc>) -> Option<String> {
+fn format_fast(text: &mut [u8; 24], at: DateTime<Utc>) -> Option<&str> {
     let at = at.naive_utc();
     let year = u32::try_from(at.year()).ok().filter(|year| *year <= 9999)?;
     let milli = Some(at.nanosecond() / 1_000_000).filter(|milli| *milli < 1000)?;
-    let mut text = *b"0000-00-00T00:00:00.000Z";
+    *text = *b"0000-00-00T00:00:00.000Z";
     let date = [(0..4, year), (5..7, at.month()), (8..10, at.day())];
     let time = [(11..13, at.hour()), (14..16, at.minute()), (17..19, at.second()), (20..23, milli)];
     for (range, mut number) in date.into_iter().chain(time) {
@@ -44,7 +49,7 @@ fn format_fast(at: DateTime<Utc>) -> Option<String> {
             number /= 10;
         }
     }
-    std::str::from_utf8(&text).ok().map(str::to_owned)
+    std::str::from_utf8(text).ok()
 }
 
 /// Serializes a time.
@@ -52,7 +57,7 @@ fn format_fast(at: DateTime<Utc>) -> Option<String> {
 /// # Errors
 /// Only errors of the serializer.
 pub fn serialize<S: Serializer>(at: &DateTime<Utc>, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(&format(*at))
+    serializer.serialize_str(&format_in(&mut [0; 24], *at))
 }
 
 /// Deserializes a time in one of the forms of [`parse`].

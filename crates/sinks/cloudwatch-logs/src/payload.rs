@@ -2,7 +2,6 @@
 
 mod line;
 mod oversize;
-mod time;
 
 use tidegate_event::Event;
 use tidegate_sink::{Delivery, Reason};

@@ -1,5 +1,6 @@
 //! The JSON objects: the text first, the identifiers last.
 
+use chrono::{DateTime, Utc};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 use tidegate_event::internal::{ProblemTimes, saved};
@@ -8,7 +9,8 @@ use tidegate_event::{
 };
 use tidegate_sink::{Delivery, DeliveryId};
 
-use super::time::Time;
+#[derive(Serialize)]
+struct Time(#[serde(with = "tidegate_event::time")] DateTime<Utc>);
 
 /// The fields that all messages of an event share.
 #[derive(Debug, Clone, Copy, Serialize)]
