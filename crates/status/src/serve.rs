@@ -53,8 +53,8 @@ impl Status {
 
     /// Creates a server with only the route for the [node agents](Notifications::with_node_agents) of `notifications`.
     #[doc(hidden)]
-    pub fn for_node_agents(handle: Handle, notifications: Notifications, tls: Tls) -> Self {
-        Self { is_only_for_node_agents: true, ..Self::new(handle).with_notifications(notifications).with_tls(tls) }
+    pub fn for_node_agents(handle: Handle, notifications: Notifications) -> Self {
+        Self { is_only_for_node_agents: true, ..Self::new(handle).with_notifications(notifications) }
     }
 
     /// Adds `POST /v1/notifications`. Default: not served.

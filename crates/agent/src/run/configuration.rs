@@ -14,7 +14,7 @@ use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::routing::Catalog;
 use tidegate::router::{Integration, RouterBuilder};
 use tidegate::sinks::console::escape;
-use tidegate::status::{Notifications, Status, StatusPage, Tls};
+use tidegate::status::{Notifications, Status, StatusPage};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
@@ -304,9 +304,9 @@ pub(crate) async fn build(
         router = router.with_sink_runtime(runtime);
     }
     let router = stores.attach(extend(router)).build().map_err(|error| Failure::failed(&error))?;
-    let create = |tls: Option<Tls>| Some(Status::for_node_agents(router.handle(), notifications.clone(), tls?));
+    let create = || Status::for_node_agents(router.handle(), notifications.clone());
     let node_server = sockets.nodes.serve(for_nodes, &mut unusable, create).await?;
-    let create = |tls: Option<Tls>| {
+    let create = || {
         let notifications = token.into_iter().fold(notifications, Notifications::with_token);
         // Any name of an alert is a valid kind.
         let page = if accepts_alerts { page } else { page.with_issue_kinds(kinds) };
@@ -314,8 +314,7 @@ pub(crate) async fn build(
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
-        let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
-        Some(tls.into_iter().fold(status, Status::with_tls))
+        stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers)
     };
     let server = sockets.status.serve(for_status, &mut unusable, create).await?;
     let tools = match stores {

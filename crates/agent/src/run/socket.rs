@@ -111,20 +111,20 @@ impl Socket {
         Some(Settings { address, tls })
     }
 
-    /// Binds the server that `create` returns for the certificate. If an optional server cannot run, this adds the
+    /// Binds the server that `create` returns, and adds the certificate. If an optional server cannot run, this adds the
     /// cause to `unusable`.
     pub(crate) async fn serve(
         &mut self,
         settings: Option<Settings>,
         unusable: &mut Vec<Unusable>,
-        create: impl FnOnce(Option<Tls>) -> Option<Status>,
+        create: impl FnOnce() -> Status,
     ) -> Result<Option<Bound>, Failure> {
         let former = std::mem::replace(self, Self::closed(self.server));
         let Some(Settings { address, tls }) = settings else { return Ok(None) };
         let bind = async {
             // A server with a configured certificate must never use plain HTTP.
             let tls = tls?;
-            let Some(status) = create(tls.clone()) else { return Ok(None) };
+            let status = tls.clone().into_iter().fold(create(), Status::with_tls);
             let bound = former.bind(status, address).await?;
             (self.listener, self.tls) = (Some((address, bound.listener())), tls);
             Ok(Some(bound))
