@@ -32,5 +32,6 @@ mod report;
 mod run;
 #[cfg(test)]
 mod tests;
+mod toml;
 
 pub use self::agent::Agent;

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 
 use futures::StreamExt;
 use serde::Serialize;
-use serde_json::Value;
 use tidegate::event::internal::{METRIC_LABEL, SERIES_ENDED, desaturate};
 use tidegate::event::{Event, Sample, SampleKind};
 use tidegate::sinks::console::{escape, escape_json};
@@ -17,6 +16,7 @@ use crate::measure::{self, Measured};
 use crate::report::print;
 use crate::report::series::{LastSamples, MAX_SERIES, Metric, plain};
 use crate::run::configuration::Configuration;
+use crate::toml::quote;
 
 /// The widest column of matchers, so that one long series does not indent all others.
 const WIDEST: usize = 72;
@@ -101,7 +101,7 @@ fn json_lines<T: Serialize>(values: impl IntoIterator<Item = T>) -> Result<Strin
 /// Describes a metric and its series as keys of a rule, with the values in comments.
 fn describe(name: &str, metric: &Metric) -> String {
     let is_counter = metric.values().any(|sample| sample.kind == Some(SampleKind::Counter));
-    let name = escape_json(Value::from(name).to_string());
+    let name = quote(name);
     let mut text = format!("metric = {name}{}\n", if is_counter { "  # a counter" } else { "" });
     let keys: Vec<String> = metric.keys().map(|(matchers, _)| match_key(matchers)).collect();
     let width = keys.iter().map(|key| key.chars().count()).max().unwrap_or_default().min(WIDEST);
@@ -124,7 +124,7 @@ fn match_key(matchers: &str) -> String {
     if matchers.is_empty() {
         String::new()
     } else if matchers.contains('\'') || escape(matchers) != matchers {
-        format!("match = {}  ", escape_json(Value::from(matchers).to_string()))
+        format!("match = {}  ", quote(matchers))
     } else {
         format!("match = '{matchers}'  ")
     }

@@ -9,6 +9,7 @@ use tidegate::detect::Threshold;
 
 use crate::args::{RuleArgs, RunArgs};
 use crate::failure::Failure;
+use crate::toml::format_value;
 
 const DEFAULT: &str = include_str!("default.toml");
 
@@ -79,13 +80,12 @@ fn fitting_interval(rules: &RuleArgs) -> Duration {
     shortest.clamp(Duration::from_millis(100), Duration::from_secs(10))
 }
 
-/// Returns the default file with the values of the given flags. JSON values are valid in TOML, except for one control
-/// character.
+/// Returns the default file with the values of the given flags.
 fn render(settings: &[(&str, Value)]) -> String {
     let line = |line: &str| {
         let (key, flag) = setting(line)?;
         let (_, value) = settings.iter().find(|(given, _)| *given == flag)?;
-        Some(format!("{key} = {} # {flag}\n", value.to_string().replace('\u{7f}', "\\u007f")))
+        Some(format!("{key} = {} # {flag}\n", format_value(value)))
     };
     DEFAULT.lines().map(|text| line(text).unwrap_or_else(|| format!("{text}\n"))).collect()
 }

@@ -20,6 +20,7 @@ use self::shard::Origin;
 use crate::failure::Failure;
 use crate::run::configuration::ConfigFile;
 use crate::run::private_file;
+use crate::toml::format_value;
 
 const FILE: &str = "integrations.toml";
 
@@ -99,14 +100,14 @@ fn write_or_undo(
 /// The keys and values of an `[[integration]]` table.
 type Settings = Map<String, Value>;
 
-/// Returns the contents of the file. JSON values are valid in TOML, except for `null` and one control character.
+/// Returns the contents of the file. TOML has no `null`.
 fn render(integrations: &[Settings]) -> String {
     let mut text = String::new();
     for integration in integrations {
         text.push_str("[[integration]]\n");
         for (key, value) in integration.iter().filter(|(_, value)| !value.is_null()) {
             // Writing to a String cannot fail.
-            let _ = writeln!(text, "{key} = {}", value.to_string().replace('\u{7f}', "\\u007f"));
+            let _ = writeln!(text, "{key} = {}", format_value(value));
         }
     }
     text

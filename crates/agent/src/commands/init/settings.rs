@@ -8,12 +8,12 @@ use std::time::Duration;
 use tidegate::base::Secret;
 use tidegate::config::{Config, ConfigError, Plan, Registry};
 use tidegate::event::{ClusterState, Presence};
-use tidegate::sinks::console::escape_json;
 use tokio::time::timeout;
 
 use super::integration::Integration;
 use crate::args::InitArgs;
 use crate::program::PROGRAM;
+use crate::toml::quote;
 
 pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
 
@@ -250,9 +250,4 @@ pub(super) fn path_in(file: &Path, path: &Path) -> Result<String, String> {
 /// Returns the line of a key, or a comment with an example.
 fn optional(key: &str, value: Option<String>, example: &str) -> String {
     value.map_or_else(|| format!("# {key} = {example}\n"), |value| format!("{key} = {value}\n"))
-}
-
-/// Quotes a TOML string. The escapes of JSON are valid in TOML.
-pub(super) fn quote(text: &str) -> String {
-    escape_json(serde_json::Value::from(text).to_string())
 }

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use tidegate::event::Resource;
 
-use super::super::settings::quote;
 use super::address::{Address, split};
 use super::changes::Changes;
 use super::owner::Owner;
 use super::secrets::{CERTIFICATE_FILE, Shared, TOKEN_FILE};
 use crate::failure::Failure;
+use crate::toml::quote;
 
 /// The directory that holds those of the nodes.
 pub(super) const DIRECTORY: &str = "tidegate-nodes";
