@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_detect::internal::{Impact, SetupWarning};
+use tidegate_detect::ClusterConsensus;
+use tidegate_detect::internal::{Impact, SetupWarning, is_outage};
 use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, Name, Presence, Resource, Severity};
 use tidegate_router::{CoverageLine, PendingIssue};
@@ -41,6 +42,7 @@ pub struct HealthSummary {
 /// An open or a pending issue. A pending one has no episode.
 #[derive(Debug, Serialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Problem {
     /// The kind of issue, such as `disk-usage`.
     pub kind: Name,
@@ -56,6 +58,9 @@ pub struct Problem {
     pub recovered: bool,
     /// Whether a mute holds its issue back.
     pub muted: bool,
+    /// Whether it is the built-in issue `cluster-unavailable`, which matters more than any other.
+    #[serde(skip)]
+    pub is_outage: bool,
     /// The episode of its issue.
     pub episode: Option<EpisodeId>,
     /// When its issue opened.
@@ -101,6 +106,7 @@ impl Problem {
             pending: false,
             recovered: issue.is_recovered(),
             muted: false,
+            is_outage: is_outage(issue),
             episode: Some(issue.episode),
             opened_at: Some(issue.opened_at),
             began_at: Some(issue.began_at()),
@@ -113,6 +119,7 @@ impl Problem {
     fn pending((kind, issue): (Name, PendingIssue)) -> Self {
         let PendingIssue { resource, severity, summary, cause, remedy, .. } = issue;
         Self {
+            is_outage: &*kind == ClusterConsensus::UNAVAILABLE,
             kind,
             resource,
             severity,

@@ -9,11 +9,10 @@ use chrono::{NaiveDate, TimeDelta};
 use tidegate_detect::kinds::charts;
 use tidegate_event::internal::{Kind, Trace};
 use tidegate_event::{IssueEvent, Name, Reading, Resource, figure};
-use tidegate_router::{
-    ClusterFigures, Course, CoverageState, DailyPoint, DailyUsage, Readings, Snapshot, VolumeFigures,
-};
+use tidegate_router::{ClusterFigures, Course, CoverageLine, DailyPoint, DailyUsage, Readings, VolumeFigures};
 
 use self::bars::{Bar, Bars, month};
+use crate::api::clusters::{self, Details};
 use crate::monitor::Monitor;
 
 /// A figure whose remedy is a larger instance.
@@ -39,27 +38,27 @@ pub(super) struct Capacity {
 
 /// The data for the charts of one cluster.
 struct Cluster<'a> {
-    name: &'a Name,
     readings: &'a Readings,
-    snapshot: &'a Snapshot,
     members: Vec<Resource>,
-    figures: ClusterFigures,
+    figures: &'a ClusterFigures,
+    not_watched: &'a [CoverageLine],
     today: NaiveDate,
 }
 
 impl Capacity {
-    pub(super) fn of_cluster(monitor: &Monitor, snapshot: &Snapshot, name: &Name) -> Self {
-        let cluster = Cluster::new(monitor, snapshot, name);
+    pub(super) fn of_cluster(monitor: &Monitor, details: &Details) -> Option<Self> {
+        let cluster = Cluster::new(monitor, details)?;
         let writes = Bars::of_bytes("log writes per day".to_owned(), &cluster.figures.days, None, cluster.today);
         let charts = cluster.load_and_memory().into_iter().chain(cluster.disk());
-        Self { charts: charts.chain(writes.has_data().then_some(writes)).collect() }
+        Some(Self { charts: charts.chain(writes.has_data().then_some(writes)).collect() })
     }
 
     /// Returns the load and the memory of the cluster, if the issue is about those of a member.
     pub(super) async fn of_issue(monitor: &Monitor, issue: &IssueEvent) -> Option<Self> {
         Kind::of(&issue.key).filter(|kind| [LOAD.kind, MEMORY.kind].contains(&kind.name))?;
-        let (resource, snapshot) = (issue.key.resource(), monitor.snapshot().await.ok()?);
-        let cluster = Cluster::new(monitor, &snapshot, resource.cluster.as_ref()?);
+        let resource = issue.key.resource();
+        let details = clusters::find(monitor, Some(resource.cluster.clone()?)).await.ok()?;
+        let cluster = Cluster::new(monitor, &details)?;
         cluster.member(resource.node.as_ref())?;
         let charts: Vec<_> = cluster.load_and_memory().into_iter().filter(Bars::has_data).collect();
         (!charts.is_empty()).then_some(Self { charts })
@@ -67,10 +66,10 @@ impl Capacity {
 }
 
 impl<'a> Cluster<'a> {
-    fn new(monitor: &'a Monitor, snapshot: &'a Snapshot, name: &'a Name) -> Self {
-        let (readings, now) = (monitor.handle.readings(), monitor.now());
-        let (members, figures) = (readings.members(name), readings.figures(Some(name), now));
-        Self { name, readings, snapshot, members, figures, today: now.date_naive() }
+    fn new(monitor: &'a Monitor, details: &'a Details) -> Option<Self> {
+        let (readings, Details { cluster, figures, not_watched, .. }) = (monitor.handle.readings(), details);
+        let members = readings.members(cluster.name.as_ref()?);
+        Some(Self { readings, members, figures, not_watched, today: monitor.now().date_naive() })
     }
 
     fn member(&self, node: Option<&Name>) -> Option<&Resource> {
@@ -116,10 +115,8 @@ impl<'a> Cluster<'a> {
                 "No member reports it. It needs {setting} in the KurrentDB source, or a host source whose node is a member."
             ));
         }
-        let coverage = self.snapshot.coverage.iter().find(|one| one.resource.cluster.as_ref() == Some(self.name))?;
-        let gaps = coverage.lines.iter().filter(|line| line.state == CoverageState::NotWatched);
-        let nodes = gaps.filter(|line| line.kinds.iter().any(|other| **other == **kind)).flat_map(|line| &line.nodes);
-        let nodes: Vec<&str> = nodes.map(|node| &**node).collect();
+        let gaps = self.not_watched.iter().filter(|line| line.kinds.iter().any(|other| **other == **kind));
+        let nodes: Vec<&str> = gaps.flat_map(|line| &line.nodes).map(|node| &**node).collect();
         (!nodes.is_empty()).then(|| format!("Currently not measured on {}.", nodes.join(", ")))
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
-use tidegate_event::{IssueEvent, Name, Resource, figure};
+use tidegate_event::{IssueEvent, Name, Resource, Severity, figure};
 use tidegate_router::{Course, Coverage, DailyPoint, Mute};
 
 use super::capacity::Capacity;
@@ -167,7 +167,7 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         drawing,
         charts,
         nodes,
-        capacity: cluster.name.as_ref().map(|name| Capacity::of_cluster(monitor, &snapshot, name)),
+        capacity: Capacity::of_cluster(monitor, &details),
         coverages,
         mutes,
     }))
@@ -220,9 +220,14 @@ fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
     highest.map(layout::value)
 }
 
+/// Returns the highest severity of the open and pending issues that have not recovered.
+fn current_severity(details: &Details) -> Option<Severity> {
+    details.problems.iter().filter(|problem| !problem.recovered).map(|problem| problem.severity).max()
+}
+
 /// Returns the class that gives the verdict its colour.
 fn verdict_class(details: &Details) -> &'static str {
-    match details.problems.iter().filter(|problem| !problem.recovered).map(|problem| problem.severity).max() {
+    match current_severity(details) {
         Some(severity) => severity.as_str(),
         None if details.verdict.state == clusters::State::Healthy => "healthy",
         None => "warning",

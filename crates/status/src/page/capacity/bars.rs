@@ -48,25 +48,28 @@ impl Bars {
         if top > 0.0 { top } else { 1.0 }
     }
 
-    fn y(&self, value: f64) -> f64 {
-        tenths((1.0 - value.max(0.0) / self.top()) * HEIGHT)
+    /// Returns the function from a value to its y coordinate.
+    fn y_axis(&self) -> impl Fn(f64) -> f64 {
+        let top = self.top();
+        move |value| tenths((1.0 - value.max(0.0) / top) * HEIGHT)
     }
 
     pub(super) fn limit_y(&self) -> Option<f64> {
-        self.scale.limit.map(|limit| self.y(limit))
+        self.scale.limit.map(self.y_axis())
     }
 
     /// Returns the classes and SVG paths of the bars, from back to front.
     pub(super) fn paths(&self) -> [(&'static str, String); 3] {
         let (mut missing, mut peaks, mut values) = (String::new(), String::new(), String::new());
+        let y = self.y_axis();
         for (index, (_, bar)) in (0..).zip(&self.days) {
             let left = f64::from(index) * DAY_WIDTH;
             let path = |top: f64, margin: f64| {
                 format!("M{} {HEIGHT}V{top}h{}V{HEIGHT}z", left + margin, DAY_WIDTH - 2.0 * margin)
             };
             if let Some(bar) = bar {
-                peaks += &path(self.y(bar.peak), 2.0);
-                values += &path(self.y(bar.value), 2.0);
+                peaks += &path(y(bar.peak), 2.0);
+                values += &path(y(bar.value), 2.0);
             } else {
                 missing += &path(0.0, 0.0);
             }

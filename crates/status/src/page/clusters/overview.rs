@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use askama::Template;
-use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::Impact;
 use tidegate_event::IssueEvent;
 use tidegate_health::Problem;
 use tidegate_health::internal::Reader;
 
-use super::{Incidents, Mark, ROW_NODES, Strip, name_of, row_nodes, verdict_class};
+use super::{Incidents, Mark, ROW_NODES, Strip, current_severity, name_of, row_nodes, verdict_class};
 use crate::api::clusters::{Details, State};
 use crate::monitor::Monitor;
 use crate::page::Layout;
@@ -55,8 +54,7 @@ impl Overview {
             cards.push(Card { strip: Strip::new(&details.figures.uptime, now), incident, details });
         }
         cards.sort_by_key(|card| {
-            let current = card.details.problems.iter().filter(|issue| !issue.recovered);
-            (Reverse(current.map(|issue| issue.severity).max()), card.details.verdict.state == State::Healthy)
+            (Reverse(current_severity(&card.details)), card.details.verdict.state == State::Healthy)
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
     }
@@ -78,9 +76,7 @@ impl Card {
     /// Returns the outage, or else the most severe open or pending issue that has not recovered.
     fn worst_issue(&self) -> Option<&Problem> {
         let current = self.details.problems.iter().filter(|issue| !issue.recovered);
-        current.min_by_key(|issue| {
-            (&*issue.kind != ClusterConsensus::UNAVAILABLE, Reverse(issue.severity), issue.muted, issue.pending)
-        })
+        current.min_by_key(|issue| (!issue.is_outage, Reverse(issue.severity), issue.muted, issue.pending))
     }
 
     /// Returns the line for a cluster without such an issue.
