@@ -76,7 +76,7 @@ pub use self::{
     saved::notifications::{Notifications, load_notification},
     saved::record::Record,
     saved::removed::RemovedIntegrations,
-    sink_issue::{DROPPED_EVENTS, failed_integration},
+    sink_issue::{DROPPED_EVENTS, dropped_events, failed_integration},
 };
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).

@@ -282,15 +282,7 @@ impl Integrations {
         let _entered = sink_runtime.as_ref().map(runtime::Handle::enter);
         let mut wake = self.send_alerts(saves, now);
         let tasks = &mut self.tasks;
-        for (name, state) in &mut self.all {
-            // The calls before a removal or another destination must not overlap with new ones.
-            if self.former_calls.contains_key(name) {
-                continue;
-            }
-            if state.is_suspended {
-                wake = sooner(wake, state.send_closes(tasks, &self.links, now));
-                continue;
-            }
+        for state in callable(&mut self.all, &self.former_calls).filter(|state| !state.is_suspended) {
             wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
             state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
@@ -306,23 +298,26 @@ impl Integrations {
     fn send_alerts(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
         let mut calls = Vec::new();
         let mut wake = None;
-        for (name, state) in &mut self.all {
-            if !self.former_calls.contains_key(name) && !state.is_suspended {
-                let next = state.take_alerts(saves, now, |ticket, batch| calls.push((name.clone(), ticket, batch)));
-                wake = sooner(wake, next);
-            }
+        for state in callable(&mut self.all, &self.former_calls) {
+            let next = if state.is_suspended {
+                state.send_closes(&mut self.tasks, &self.links, now)
+            } else {
+                let name = state.integration.name().clone();
+                state.take_alerts(saves, now, |ticket, batch| calls.push((name.clone(), ticket, batch)))
+            };
+            wake = sooner(wake, next);
         }
         let is_awaited = |issue: &IssueEvent| self.all.values().any(|step| step.pipeline.awaits_escalation(&issue.key));
-        for (name, ticket, mut batch) in calls {
+        for (name, ticket, batch) in calls {
             let Some(state) = self.all.get(&name) else { continue };
-            self.links.add_command(&mut batch, &state.integration, |issue| {
+            let batch = self.links.add_to(batch, &state.integration, |issue| {
                 if is_group(&issue.key) {
                     state.pipeline.members(issue.episode).any(is_awaited)
                 } else {
                     is_awaited(issue)
                 }
             });
-            state.deliver_alerts(&mut self.tasks, ticket, self.links.add_to(batch));
+            state.deliver_alerts(&mut self.tasks, ticket, batch);
         }
         wake
     }
@@ -536,4 +531,14 @@ impl Integrations {
     pub(super) async fn shut_down(&mut self) {
         self.tasks.shutdown().await;
     }
+}
+
+/// Returns the integrations that may start calls.
+///
+/// Calls that started before a removal or a destination change must finish first.
+fn callable<'a>(
+    all: &'a mut BTreeMap<Name, IntegrationState>,
+    former_calls: &BTreeMap<Name, usize>,
+) -> impl Iterator<Item = &'a mut IntegrationState> {
+    all.iter_mut().filter(|(name, _)| !former_calls.contains_key(*name)).map(|(_, state)| state)
 }

@@ -1,7 +1,7 @@
 //! The logs and metrics that an integration has dropped recently.
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::DROPPED_EVENTS;
+use tidegate_delivery::{DROPPED_EVENTS, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueEvent, Name, Reading, Severity, figure};
 
@@ -24,8 +24,7 @@ pub(super) struct Drops {
 impl Drops {
     /// Continues an issue from before a restart; `None` if it is not about drops.
     pub(super) fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
-        let reading = issue.evidence.iter().find(|reading| *reading.name == *DROPPED_EVENTS)?;
-        Some(Self { count: reading.value, since: issue.began_at(), last: now, is_ongoing: false })
+        Some(Self { count: dropped_events(issue)?, since: issue.began_at(), last: now, is_ongoing: false })
     }
 
     /// Returns the drops after `count` further ones, which may be 0.

@@ -14,16 +14,29 @@ pub(super) struct Links {
 }
 
 impl Links {
-    /// Adds the links to the issues. Events without links are not copied.
-    pub(super) fn add_to(&self, mut batch: Vec<Delivery>) -> Vec<Delivery> {
+    /// Adds the links to the issues, and the acknowledge command to those that `will_escalate`.
+    ///
+    /// Other events are not copied.
+    pub(super) fn add_to(
+        &self,
+        mut batch: Vec<Delivery>,
+        to: &Integration,
+        will_escalate: impl Fn(&IssueEvent) -> bool,
+    ) -> Vec<Delivery> {
+        let command = self.command_for(to);
         for delivery in &mut batch {
             let Event::Issue(issue) = &*delivery.event else { continue };
             let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
+            let command = command.filter(|_| !issue.is_closed() && will_escalate(issue));
             // A link may be the reason for a rejection.
-            if issue.is_plain() || (guide.is_none() && self.external_url.is_none()) {
+            if issue.is_plain() || (guide.is_none() && command.is_none() && self.external_url.is_none()) {
                 continue;
             }
             let mut issue = IssueEvent::clone(issue);
+            if let Some(command) = command {
+                let command = format!("{command} {}", issue.episode);
+                set_acknowledge_command(&mut issue, Some(command.into()));
+            }
             if let Some(guide) = guide {
                 issue = issue.with_guide(guide.clone());
             }
@@ -35,26 +48,11 @@ impl Links {
         batch
     }
 
-    /// Adds the command that acknowledges an issue, if it `will_escalate` and its readers have no other way to stop that.
-    pub(super) fn add_command(
-        &self,
-        batch: &mut [Delivery],
-        to: &Integration,
-        will_escalate: impl Fn(&IssueEvent) -> bool,
-    ) {
-        let Some(command) = &self.acknowledge_command else { return };
+    /// Returns the acknowledge command, if the recipients have no other way to stop an escalation.
+    fn command_for(&self, to: &Integration) -> Option<&str> {
         // A tenant cannot run commands.
-        if self.external_url.is_some() || to.sink().listener().is_some() || to.subscription().tenant().is_some() {
-            return;
-        }
-        for delivery in batch {
-            let Event::Issue(issue) = &*delivery.event else { continue };
-            if !issue.is_closed() && !issue.is_plain() && will_escalate(issue) {
-                let command = format!("{command} {}", issue.episode);
-                let mut issue = IssueEvent::clone(issue);
-                set_acknowledge_command(&mut issue, Some(command.into()));
-                delivery.event = Arc::new(issue.into());
-            }
-        }
+        self.acknowledge_command.as_deref().filter(|_| {
+            self.external_url.is_none() && to.sink().listener().is_none() && to.subscription().tenant().is_none()
+        })
     }
 }

@@ -249,7 +249,9 @@ impl IntegrationState {
     pub(super) fn send_closes(&mut self, tasks: &mut Tasks, links: &Links, now: DateTime<Utc>) -> Wake {
         loop {
             match self.closes.as_mut()?.next(&mut self.gate, now) {
-                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
+                Next::Deliver(ticket, batch) => {
+                    self.deliver_alerts(tasks, ticket, links.add_to(batch, &self.integration, |_| false));
+                }
                 Next::Wait(wake) => return wake,
             }
         }
