@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::stream::{FuturesUnordered, Next, StreamExt as _};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
@@ -38,6 +39,16 @@ impl Concurrency {
     /// Returns the current limit, at least 1.
     pub fn limit(&self) -> usize {
         self.limit.load(Ordering::Relaxed)
+    }
+
+    /// Starts waiting requests up to the limit. Returns the next result, or `None` if none is running.
+    pub fn next_result<'a, F: Future>(
+        &self,
+        running: &'a mut FuturesUnordered<F>,
+        waiting: impl Iterator<Item = F>,
+    ) -> Next<'a, FuturesUnordered<F>> {
+        running.extend(waiting.take(self.limit().saturating_sub(running.len())));
+        running.next()
     }
 
     /// Records the result of a request.

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use async_trait::async_trait;
 use aws_sdk_cloudwatchlogs::Client;
 use chrono::{DateTime, TimeDelta, Utc};
-use futures::stream::{FuturesUnordered, StreamExt};
+use futures::stream::FuturesUnordered;
 use tidegate_aws::{AwsConnection, AwsFailure, Concurrency, Outcomes, Part as _, Quota, RefusalStreak, Refusals};
 use tidegate_base::Clock;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
@@ -324,13 +324,9 @@ impl Sink for CloudWatchLogs {
         let mut running = FuturesUnordered::new();
         let mut streams = streams(batch);
         self.failing().sort(&mut streams);
-        for stream in streams {
-            while running.len() >= self.concurrency.limit() {
-                running.next().await;
-            }
-            running.push(self.write(client, batch, stream, &progress));
-        }
-        running.collect::<()>().await;
+        let mut writes = streams.into_iter().map(|stream| self.write(client, batch, stream, &progress));
+        while self.concurrency.next_result(&mut running, &mut writes).await.is_some() {}
+        drop((running, writes));
         let Progress { failed, unfinished, refusals, outcomes, .. } = progress;
         let outcomes = outcomes.into_inner().unwrap_or_else(PoisonError::into_inner);
         outcomes.finish(refusals, failed.into_inner(), !unfinished.into_inner())

@@ -1,10 +1,10 @@
-use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fmt, iter};
 
 use async_trait::async_trait;
 use aws_sdk_cloudwatch::{Client, config};
 use chrono::TimeDelta;
-use futures::stream::{FuturesUnordered, StreamExt as _};
+use futures::stream::FuturesUnordered;
 use tidegate_aws::{
     AwsConnection, AwsFailure, Concurrency, Meaning, Operation, Part as _, Quota, RefusalStreak, Service,
 };
@@ -206,13 +206,9 @@ impl Sink for CloudWatchMetrics {
         let mut accepted = Vec::new();
         let mut running = FuturesUnordered::new();
         loop {
-            while running.len() < self.concurrency.limit()
-                && self.aws().clock().steady_time() <= deadline
-                && let Some(request) = progress.next()
-            {
-                running.push(async move { (self.send(client, &request, batch).await, request) });
-            }
-            let Some((result, request)) = running.next().await else { break };
+            let due = iter::from_fn(|| (self.aws().clock().steady_time() <= deadline).then(|| progress.next())?);
+            let sends = due.map(|request| async move { (self.send(client, &request, batch).await, request) });
+            let Some((result, request)) = self.concurrency.next_result(&mut running, sends).await else { break };
             progress.record(request, result.map(|once| accepted.extend(once)));
         }
         self.unconfirmed.remove(&accepted);

@@ -4,6 +4,7 @@
 //! resource. So all events of a resource stay in one sequence of requests.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::iter;
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
@@ -31,10 +32,15 @@ pub(crate) type Sequence = VecDeque<Request>;
 /// Returns the sequences of a batch. Resources share a request if they fit into it. `configured` are the resource attributes.
 pub(crate) fn sequences(batch: &[Delivery], configured: &BTreeMap<String, String>) -> Vec<Sequence> {
     let sizes: Vec<usize> = batch.iter().map(|delivery| delivery.event.size_bytes().max(EVENT_BYTES)).collect();
+    let resources = resources(batch, configured).into_iter().map(|ranges| ranges.into_iter().flatten());
+    pack(resources, &sizes).iter().map(|items| requests(batch, items, &sizes)).collect()
+}
+
+/// Joins consecutive groups of events while they fit into one request. A larger group stays whole.
+fn pack(groups: impl Iterator<Item = impl Iterator<Item = usize> + Clone>, sizes: &[usize]) -> Vec<Vec<usize>> {
     let mut parts: Vec<Vec<usize>> = Vec::new();
     let mut room = 0;
-    for ranges in resources(batch, configured) {
-        let items = ranges.into_iter().flatten();
+    for items in groups {
         let size: usize = items.clone().map(|item| sizes[item]).sum();
         if let Some(part) = parts.last_mut().filter(|_| size <= room) {
             part.extend(items);
@@ -44,7 +50,7 @@ pub(crate) fn sequences(batch: &[Delivery], configured: &BTreeMap<String, String
         }
         room = room.saturating_sub(size);
     }
-    parts.iter().map(|items| requests(batch, items, &sizes)).collect()
+    parts
 }
 
 /// Returns the positions of the events of each resource.
@@ -61,16 +67,8 @@ fn resources(batch: &[Delivery], configured: &BTreeMap<String, String>) -> Vec<V
 fn requests(batch: &[Delivery], items: &[usize], sizes: &[usize]) -> Sequence {
     let mut requests = Sequence::new();
     for signal in Signal::ALL {
-        let mut room = 0;
-        for &item in items.iter().filter(|item| Signal::of(&batch[**item].event) == signal) {
-            if let Some(request) = requests.back_mut().filter(|_| sizes[item] <= room) {
-                request.items.push(item);
-            } else {
-                requests.push_back(Request { signal, items: vec![item] });
-                room = REQUEST_BYTES;
-            }
-            room = room.saturating_sub(sizes[item]);
-        }
+        let items = items.iter().copied().filter(|item| Signal::of(&batch[*item].event) == signal);
+        requests.extend(pack(items.map(iter::once), sizes).into_iter().map(|items| Request { signal, items }));
     }
     requests
 }
