@@ -1,6 +1,6 @@
 //! Sends SMTP commands and reads their replies, within limits of time and size.
 //!
-//! lettre's client has no time limit after it has connected, and needs a TLS provider for the whole process.
+//! `docs/internals/decisions/http-and-aws-clients.md` explains why this is not lettre's client.
 
 use std::io;
 use std::time::Duration;
