@@ -1,4 +1,4 @@
-//! The README of each library is the introduction of its documentation. `TIDEGATE_BLESS=1` writes the files.
+//! The README of each library is the introduction of its documentation. `TIDEGATE_GOLDEN=1` writes the files.
 
 use std::fs;
 use std::path::Path;
@@ -50,10 +50,10 @@ fn readmes_match_the_documentation() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name);
         let path = folder.join("README.md");
         let expected = readme(&folder);
-        if std::env::var_os("TIDEGATE_BLESS").is_some() {
+        if std::env::var_os("TIDEGATE_GOLDEN").is_some() {
             fs::write(&path, &expected).expect("a writable folder");
         }
-        assert_eq!(fs::read_to_string(path).unwrap_or_default(), expected, "run this test with TIDEGATE_BLESS=1");
+        assert_eq!(fs::read_to_string(path).unwrap_or_default(), expected, "run this test with TIDEGATE_GOLDEN=1");
     }
 }
 

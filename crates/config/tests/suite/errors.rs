@@ -1,5 +1,5 @@
 //! Common errors and their exact messages: `tests/mistakes/NAME.toml` and `NAME.txt`. To update the messages, run
-//! `TIDEGATE_BLESS=1 cargo test -p tidegate-config --test suite` and review the diff.
+//! `TIDEGATE_GOLDEN=1 cargo test -p tidegate-config --test suite` and review the diff.
 
 use std::path::Path;
 
@@ -39,7 +39,7 @@ fn messages_match_the_expected_files() {
         let found = errors(&text).to_string() + "\n";
         assert!(!found.contains("secret-"), "{}: {found}", file.display());
         let golden = file.with_extension("txt");
-        if std::env::var_os("TIDEGATE_BLESS").is_some() {
+        if std::env::var_os("TIDEGATE_GOLDEN").is_some() {
             std::fs::write(&golden, &found).expect("written");
         }
         let expected = std::fs::read_to_string(&golden).unwrap_or_default();
