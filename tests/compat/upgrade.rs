@@ -12,6 +12,7 @@ use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::server::{self, Server};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Mutex, MutexGuard};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -31,6 +32,8 @@ mod commit_e0c869f2;
 const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 45, 5);
 const WEBHOOK_PORT: u16 = 24400;
 const NODE_PORTS: [u16; 3] = [24401, 24402, 24403];
+/// The tests take turns on these ports. That wait has no time limit.
+static PORTS: Mutex<()> = Mutex::const_new(());
 
 const CONSENSUS: &str = "cluster-consensus_c.orders";
 const GROUP: &str = "alert-group_l.4ff338e592dbef6a4e1a2c06f9c178bf";
@@ -44,6 +47,7 @@ struct Upgrade {
     webhook: Server,
     _nodes: Nodes,
     _forwarding: JoinSet<()>,
+    _turn: MutexGuard<'static, ()>,
 }
 
 impl Upgrade {
@@ -52,6 +56,7 @@ impl Upgrade {
     }
 
     async fn from_commit(commit: &str) -> Self {
+        let turn = PORTS.lock().await;
         let listener = bind(WEBHOOK_PORT).await;
         let webhook = Server::start(|_| server::text(200, "")).await;
         let mut forwarding = JoinSet::new();
@@ -63,7 +68,7 @@ impl Upgrade {
         let cluster = Cluster::builder().insecure().build();
         let nodes = cluster.serve_on(listeners).expect("three listeners");
         let site = unpack(&folder("upgrade").join(commit));
-        Self { site, cluster, webhook, _nodes: nodes, _forwarding: forwarding }
+        Self { site, cluster, webhook, _nodes: nodes, _forwarding: forwarding, _turn: turn }
     }
 
     /// Starts the agent, and returns it with the address of its server.

@@ -140,11 +140,12 @@ async fn delayed_update_outlives_two_restarts() {
         slack.message().is_some_and(|message| message.is_open() && message.text().starts_with(severity))
     };
     let agent = site.start();
+    agent.wait_until_started().await;
+    let opened = Instant::now();
     feed.fill(VOLUME, CRITICAL).await;
     wait_until("critical", || shows("Critical")).await;
-    let posted = Instant::now();
     // The receipt is stored a moment later; without it, the message would be sent again.
-    sleep(Duration::from_millis(500)).await;
+    wait_until("the receipt is saved", || site.succeed(&["status"]).contains("waiting 0")).await;
     feed.fill(VOLUME, WARNING).await;
     agent.kill();
     let agent = site.start();
@@ -152,7 +153,7 @@ async fn delayed_update_outlives_two_restarts() {
     agent.kill();
     let agent = site.start();
     wait_until("updated to warning", || shows("Warning")).await;
-    assert!(posted.elapsed() >= Duration::from_millis(2_900), "{:?}", posted.elapsed());
+    assert!(opened.elapsed() >= Duration::from_secs(3), "{:?}", opened.elapsed());
     assert_eq!(slack.message().map(|message| message.edits()), Some(1));
 
     // A close replaces a delayed update.

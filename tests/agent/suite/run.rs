@@ -188,10 +188,10 @@ async fn second_signal_stops_without_waiting_for_output() {
     // Less than the samples of one second, so that the first signal waits for the reader.
     fcntl_setpipe_size(&stdout, 4_096).expect("a pipe");
     poll(&mut [PollFd::new(&stdout, PollFlags::IN)], None).expect("data");
-    // Signals within half a second are one.
+    // Signals within half a second are one, and a busy machine handles the first ones late.
     process.signal(Signal::TERM);
     process.signal(Signal::INT);
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    tokio::time::sleep(Duration::from_secs(3)).await;
     process.signal(Signal::INT);
     let Ended { code, stderr, .. } = process.wait();
     assert_eq!(code, Some(1), "{stderr}");
@@ -200,9 +200,8 @@ async fn second_signal_stops_without_waiting_for_output() {
 
 #[test]
 fn measurements_equal_those_of_the_system() {
-    // The load changes every five seconds, so a busy machine may need another attempt.
-    let matches = (0..5).any(|_| {
-        let before = load();
+    let mut loads = vec![load()];
+    let agent = std::thread::spawn(|| {
         let mut process = start(&["run"], &["--json", "--metrics", "--volume", "/"]);
         let mut samples = BTreeMap::new();
         while !(samples.contains_key("system.load.1m") && samples.contains_key("system.filesystem.size")) {
@@ -210,18 +209,23 @@ fn measurements_equal_those_of_the_system() {
             let name = sample["name"].as_str().unwrap_or_else(|| panic!("not a sample: {sample}")).to_owned();
             samples.insert(name, sample["value"].as_f64().expect("a number"));
         }
-        let after = load();
         process.signal(Signal::TERM);
         let Ended { code, stderr, .. } = process.wait();
         assert_eq!(code, Some(0), "{stderr}");
-
-        let root = rustix::fs::statvfs("/").expect("a volume");
-        let size = ((root.f_blocks - root.f_bfree + root.f_bavail) * root.f_frsize) as f64;
-        let measured = samples["system.filesystem.size"];
-        assert!((measured - size).abs() <= 0.001 * size, "{measured} instead of {size}");
-        [before, after].contains(&samples["system.load.1m"].to_string())
+        samples
     });
-    assert!(matches, "the load differs from /proc/loadavg");
+    // The load changes every five seconds.
+    while !agent.is_finished() {
+        std::thread::sleep(Duration::from_millis(20));
+        loads.push(load());
+    }
+    let samples = agent.join().expect("no panic");
+
+    let root = rustix::fs::statvfs("/").expect("a volume");
+    let size = ((root.f_blocks - root.f_bfree + root.f_bavail) * root.f_frsize) as f64;
+    let measured = samples["system.filesystem.size"];
+    assert!((measured - size).abs() <= 0.001 * size, "{measured} instead of {size}");
+    assert!(loads.contains(&samples["system.load.1m"].to_string()), "{samples:?}, but /proc/loadavg had {loads:?}");
 }
 
 fn load() -> String {

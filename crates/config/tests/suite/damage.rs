@@ -1,7 +1,6 @@
 //! Random changes to a valid file: no panics, all errors lie in the file, and no secret is printed.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use tidegate_config::{Config, ConfigErrors, Registry};
 
 use crate::pager;
@@ -64,7 +63,7 @@ thread_local! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 800, failure_persistence: None, rng_seed: RngSeed::Fixed(4), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 800, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn errors_lie_in_the_damaged_file(damages in prop::collection::vec(damage(), 1..4)) {

@@ -14,6 +14,8 @@ use crate::{LONG, acquire, agent, assert_error, contents, database, expire_lease
 
 /// The time after which a test counts a call as blocked.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// A timeout that a test waits for. It must suffice for a login on a busy machine.
+const SHORT: Duration = Duration::from_secs(5);
 
 /// Starts a save, and cancels it once the proxy has its request.
 async fn delay(proxy: &Proxy, state: &PostgresState, key: &str, value: &'static str) -> Caught {
@@ -85,7 +87,7 @@ async fn a_blocked_save_delays_no_renewal_and_hides_no_record_from_its_retry() {
 }
 
 #[tokio::test]
-async fn the_server_ends_blocked_statements_that_have_timed_out() {
+async fn the_server_ends_blocked_statements_that_have_timed_out_also_through_pgbouncer() {
     let server = Postgres::start();
     let bouncer = server.pgbouncer();
     let short = Duration::from_secs(1);
@@ -124,7 +126,7 @@ async fn a_frozen_connection_is_an_error_and_is_replaced() {
     let server = Postgres::start();
     let proxy = Proxy::start(&server).await;
     acquire(&shard(&server.url(), "creates the tables"), "a").await;
-    let shard = database(&proxy.url).with_timeout(Duration::from_millis(500)).shard("default").with_lease(LONG);
+    let shard = database(&proxy.url).with_timeout(SHORT).shard("default").with_lease(LONG);
     let state = acquire(&shard, "a").await;
 
     let mut caught = proxy.catch();
@@ -203,7 +205,7 @@ async fn a_cut_save_blocks_neither_its_retry_nor_a_takeover_also_through_pgbounc
 #[tokio::test]
 async fn locked_tables_keep_no_session_waiting() {
     let server = Postgres::start();
-    let hasty = || database(&server.url()).with_timeout(Duration::from_secs(2));
+    let hasty = || database(&server.url()).with_timeout(SHORT);
     acquire(&shard(&server.url(), "creates the tables"), "a").await;
     let shard = hasty().shard("default");
     let state = acquire(&shard, "a").await;
@@ -225,7 +227,7 @@ async fn an_empty_save_fails_while_the_database_commits_nothing() {
     let server = Postgres::start();
     let mut replica = server.synchronous_replica();
     acquire(&shard(&server.url(), "creates the tables"), "a").await;
-    let state = acquire(&database(&server.url()).with_timeout(Duration::from_secs(2)).shard("default"), "a").await;
+    let state = acquire(&database(&server.url()).with_timeout(SHORT).shard("default"), "a").await;
     replica.stop();
     assert_error(state.save(&[]).await, Io, "no response within");
 }
@@ -254,7 +256,7 @@ async fn the_result_of_a_save_is_unknown_only_if_it_was_sent() {
     let mut server = Postgres::start();
     let proxy = Proxy::start(&server).await;
     acquire(&shard(&server.url(), "creates the tables"), "a").await;
-    let shard = database(&proxy.url).with_timeout(Duration::from_millis(500)).shard("default").with_lease(LONG);
+    let shard = database(&proxy.url).with_timeout(SHORT).shard("default").with_lease(LONG);
     let state = acquire(&shard, "a").await;
     put(&state, "k", "1").await.expect("saved");
 
