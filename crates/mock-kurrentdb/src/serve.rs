@@ -121,8 +121,9 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
     loop {
         changes.borrow_and_update();
         if !cluster.listens(node) {
-            open = None;
-            reservation = reservation.or_else(|| reserve(address).ok());
+            if let Some((listener, _)) = open.take() {
+                reservation = reserve(&listener).ok().or(reservation);
+            }
         } else if open.is_none() {
             let host = cluster.with(node, |node| node.endpoint.host.parse());
             let address = SocketAddr::new(host.unwrap_or(address.ip()), address.port());
@@ -147,16 +148,25 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
     }
 }
 
-/// Binds `address` without listening, so that Linux does not reassign the port of a stopped node.
-fn reserve(address: SocketAddr) -> io::Result<TcpSocket> {
-    // Other systems may ignore connection attempts to such a socket, or prevent the node from listening again.
-    if !cfg!(target_os = "linux") {
-        return Err(io::ErrorKind::Unsupported.into());
-    }
+/// Binds the address of `listener` without listening, so that Linux does not reassign the port once that is closed.
+#[cfg(target_os = "linux")]
+fn reserve(listener: &TcpListener) -> io::Result<TcpSocket> {
+    use std::os::fd::AsFd as _;
+
+    let address = listener.local_addr()?;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    // Both sockets need this option while one of them listens.
+    TcpSocket::from_std_stream(listener.as_fd().try_clone_to_owned()?.into()).set_reuseport(true)?;
+    socket.set_reuseport(true)?;
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
     Ok(socket)
+}
+
+/// Other systems may ignore connection attempts to a reserved port, or prevent the node from listening again.
+#[cfg(not(target_os = "linux"))]
+fn reserve(_: &TcpListener) -> io::Result<TcpSocket> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 async fn serve(stream: TcpStream, protocol: Protocol, cluster: Cluster, node: usize) {

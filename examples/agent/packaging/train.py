@@ -168,8 +168,11 @@ class Training:
     @contextmanager
     def agent(self, config: str) -> Iterator[Agent]:
         """Runs an agent with an empty state. Prints its log if the workload fails."""
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            address = f"127.0.0.1:{free.getsockname()[1]}"
+        # A bound socket that does not listen keeps the port for the agent.
+        reserved = socket.socket()
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{reserved.getsockname()[1]}"
         directory = Path(tempfile.mkdtemp(dir=self.directory))
         (directory / "tidegate.toml").write_text(f"state_dir = 'state'\n[status]\nlisten = '{address}'\n{config}")
         # The agent must not use the proxy or the credentials of this machine.
@@ -179,7 +182,8 @@ class Training:
             process = subprocess.Popen(command, cwd=directory, env=variables, stdout=log, stderr=log)
         agent = Agent(process, f"http://{address}")
         try:
-            agent.wait_for_start()
+            with reserved:
+                agent.wait_for_start()
             yield agent
             agent.stop()
         except BaseException:

@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 
 import { INTAKE_TOKEN, notify, post, storm } from "./alerts.mjs";
 import { SCREENS, inspect } from "./inspect.mjs";
-import { freeAddress, startAgent, startBrowser, startNginx, stopAll, variable, waitFor } from "./programs.mjs";
+import { reserveAddress, startAgent, startBrowser, startNginx, stopAll, variable, waitFor } from "./programs.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {{ name: string, url: string, token?: string }} Site */
@@ -82,7 +82,7 @@ async function startBehindNginx() {
   const agent = await startAgent(`${status}\n[intake]\ntoken = "${INTAKE_TOKEN}"\n${INCIDENT}`);
   const manual = readFileSync(new URL("../../../docs/reference/status-page.md", import.meta.url), "utf8");
   const [, start, end] = manual.match(/```nginx\n([^`]*)http:\/\/127\.0\.0\.1:2115([^`]*)```/) ?? assert.fail("no example");
-  const address = await freeAddress();
+  const address = await reserveAddress();
   await startNginx(address, start + agent + end);
   return `http://${address}/tidegate`;
 }

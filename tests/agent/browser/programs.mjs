@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -39,12 +39,18 @@ export async function waitFor(goal, attempt, seconds = 60) {
   assert.fail(`waited ${seconds} s for ${goal}`);
 }
 
-/** Returns an address of 127.0.0.1 with a free port. */
-export async function freeAddress() {
+/**
+ * Reserves a port of 127.0.0.1 for a server, and returns its address. Node.js cannot bind without listening, so an open
+ * connection keeps the system from assigning the port again.
+ */
+export async function reserveAddress() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
-  await once(server.close(), "close");
+  const client = connect(port, "127.0.0.1");
+  const [accepted] = await once(server, "connection");
+  for (const socket of [client, accepted]) socket.unref();
+  server.close();
   return `127.0.0.1:${port}`;
 }
 

@@ -8,7 +8,6 @@ pub(crate) mod slack;
 pub(crate) mod terminal;
 
 use std::io::{BufRead as _, BufReader, Read as _};
-use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, ChildStderr, ChildStdout, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -16,7 +15,6 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use tokio::net::TcpSocket;
 use tokio::time::{Instant, sleep};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_tidegate");
@@ -58,36 +56,6 @@ fn command(program: &Path, args: &[&str]) -> Command {
     command.args(args).env_remove("TIDEGATE_LOG").env_remove("TIDEGATE_LOG_FORMAT");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
-}
-
-/// A local port that refuses connections.
-pub(crate) struct ClosedPort(TcpSocket);
-
-impl ClosedPort {
-    /// Reserves a port without listening on it.
-    pub(crate) fn new() -> Self {
-        Self::bind(false)
-    }
-
-    /// Reserves a port on which a server can still listen. The port stays reserved while that server is down.
-    pub(crate) fn for_server() -> Self {
-        Self::bind(true)
-    }
-
-    fn bind(is_reusable: bool) -> Self {
-        let socket = TcpSocket::new_v4().expect("a socket");
-        socket.set_reuseaddr(is_reusable).expect("a socket");
-        socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a free port");
-        Self(socket)
-    }
-
-    pub(crate) fn address(&self) -> String {
-        self.0.local_addr().expect("bound").to_string()
-    }
-
-    pub(crate) fn url(&self) -> String {
-        format!("http://{}", self.address())
-    }
 }
 
 /// The exit code and output of a process.

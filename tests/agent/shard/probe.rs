@@ -1,8 +1,9 @@
 //! `tidegate check --probe` with a shared state.
 
 use tidegate_harness::postgres::Postgres;
+use tidegate_testkit::acceptance::ClosedPort;
 
-use crate::common::{ClosedPort, assert_contains};
+use crate::common::assert_contains;
 use crate::setup::{LONG, Member, Shard, TOKEN};
 
 const PASSWORD: &str = "wr0ng-s3cret";
@@ -26,7 +27,7 @@ async fn probe_names_the_cause_and_no_secret() {
 
     let (credentials, location) = url.split_once('@').expect("a user");
     let (user, _) = credentials.rsplit_once(':').expect("a password");
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     for (url, cause) in [
         (format!("{user}:{PASSWORD}@{location}"), "password"),
         (format!("{user}:{PASSWORD}@{}/tidegate", closed.address()), "refused"),

@@ -6,11 +6,12 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde_json::json;
 use tidegate::base::{Clock, SystemClock};
 use tidegate_harness::postgres::Postgres;
+use tidegate_testkit::acceptance::ClosedPort;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::common::TIME_LIMIT;
 use crate::common::http::{Response, send};
 use crate::common::site::{Agent, Site};
-use crate::common::{ClosedPort, TIME_LIMIT};
 use crate::link::Link;
 use crate::receiver::{OPENED, Receiver};
 
@@ -49,7 +50,7 @@ impl Shard {
     /// Creates an agent without starting it. `more` continues its `[[integration]]`.
     pub(crate) async fn member(&self, name: &'static str, more: &str) -> Member {
         let port = ClosedPort::for_server();
-        let address = port.address();
+        let address = port.address().to_string();
         let link = Link::to(self.database_port).await;
         let site = Site::new(&format!(
             "[status]\nlisten = '{address}'\n\

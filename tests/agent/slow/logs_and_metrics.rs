@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_base::{Clock as _, ManualClock, SystemClock};
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::server::Server;
@@ -18,7 +19,7 @@ use crate::common::http::send;
 use crate::common::site::{Agent, Site};
 use crate::common::slack::{CHANNEL, Slack, TOKEN};
 use crate::common::terminal::run_at_terminal;
-use crate::common::{ClosedPort, Ended, assert_contains, tidegate, wait_until};
+use crate::common::{Ended, assert_contains, tidegate, wait_until};
 
 const PAGE: &str = include_str!("../../../docs/tasks/send-logs-and-metrics.md");
 const PACKAGE_DEFAULT: &str = include_str!("../../../examples/agent/packaging/tidegate.toml");
@@ -129,7 +130,8 @@ impl User {
             "endpoint = '{}'\naccess_key_id = 'AKIATEST'\nsecret_access_key = 'test'\nlinger = '1s'",
             variable("TIDEGATE_MOTO")
         );
-        let mut config = config.replace("127.0.0.1:2115", &self.status_port.address()).replace("\"15m\"", "\"1s\"");
+        let mut config =
+            config.replace("127.0.0.1:2115", &self.status_port.address().to_string()).replace("\"15m\"", "\"1s\"");
         for (line, keys) in [
             ("type = \"kurrentdb\"", "gossip_interval = '5s'\nmetrics_interval = '5s'"),
             ("sink = \"slack\"", &alerts(&self.slack.server)),
@@ -145,7 +147,7 @@ impl User {
     /// Returns a command of the page with the paths and addresses of this run.
     fn localise(&self, line: &str) -> String {
         let line = line.replace("/etc/tidegate/", &self.central.path("").display().to_string());
-        (1..=3).fold(line.replace("central.example.net", &self.node_port.address()), |line, node| {
+        (1..=3).fold(line.replace("central.example.net", &self.node_port.address().to_string()), |line, node| {
             let directory = self.nodes.address(node).to_string().replace(':', "-");
             line.replace(&format!("db{node}-2113"), &directory).replace(&format!(" db{node}"), " 127.0.0.1")
         })
@@ -254,7 +256,8 @@ async fn alerts_metrics_and_the_log_of_each_node_arrive() {
     user.wait_for_alert(down, false).await;
 
     let failure = r#"{"id":"1","kind":"instances-provision-failed","resource":{"cluster":"payments"}}"#;
-    let response = send(&user.status_port.address(), "POST /v1/notifications", failure).await.expect("a response");
+    let response =
+        send(&user.status_port.address().to_string(), "POST /v1/notifications", failure).await.expect("a response");
     assert_eq!(response.status, 202);
     wait_until("the notification", || {
         user.slack.service.all().iter().any(|one| one.body().to_string().contains("payments"))

@@ -3,12 +3,13 @@
 use std::ffi::OsStr;
 use std::process::{Child, Command, Stdio};
 
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::model::SlackMessage;
 
 use crate::common::http::get;
 use crate::common::site::Site;
 use crate::common::slack::Slack;
-use crate::common::{ClosedPort, assert_contains, wait_until};
+use crate::common::{assert_contains, wait_until};
 
 const RULES: &str = r#"
 [[rule]]
@@ -55,7 +56,7 @@ fn set_depth(site: &Site, depth: u32) {
 async fn rule_on_a_node_exporter_opens_outlasts_an_outage_and_closes() {
     let program = std::env::var_os("TIDEGATE_NODE_EXPORTER").expect("TIDEGATE_NODE_EXPORTER");
     let port = ClosedPort::for_server();
-    let (address, slack) = (port.address(), Slack::start().await);
+    let (address, slack) = (port.address().to_string(), Slack::start().await);
     let site = Site::new(&format!(
         "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://{address}/metrics\"]\n\
          interval = \"2s\"\n{RULES}{}",

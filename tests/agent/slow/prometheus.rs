@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate::base::{Clock, Random, SystemClock};
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::model::SlackMessage;
 use tokio::time::sleep;
 
 use crate::common::site::Site;
 use crate::common::slack::Slack;
-use crate::common::{ClosedPort, wait_until};
+use crate::common::wait_until;
 use crate::kill::variable;
 
 /// The seconds between two repetitions of an alert. Prometheus sends nothing in its first 5 s.
@@ -59,7 +60,7 @@ async fn alerts_of_prometheus_open_and_close_once_despite_kills() {
     let program = std::env::var_os("TIDEGATE_PROMETHEUS").expect("TIDEGATE_PROMETHEUS");
     let (kills, mut random) = (variable("TIDEGATE_KILLS", 1), Random::seeded(variable("TIDEGATE_SEED", 5)));
     let port = ClosedPort::for_server();
-    let (address, slack) = (port.address(), Slack::start().await);
+    let (address, slack) = (port.address().to_string(), Slack::start().await);
     let site = Site::new(&format!(
         "[status]\nlisten = \"{address}\"\n[[source]]\ntype = \"alertmanager\"\nresolve_timeout = \"{FIRES_FOR}s\"\n{}",
         slack.integration("ops", "")

@@ -1,10 +1,11 @@
 //! `tidegate check`, and how all commands report an invalid file.
 
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, Version};
 use tidegate_testkit::server::{Server, text};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, assert_contains, run};
+use crate::common::{Ended, assert_contains, run};
 
 #[test]
 fn all_commands_report_an_invalid_file_in_the_same_way() {
@@ -57,7 +58,7 @@ fn check_describes_a_valid_file() {
 
 #[test]
 fn probe_fails_if_a_node_cannot_be_read() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let site = Site::new(&format!(
         "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"{}\"]\nphysical_cores = 4\n\n\
          [[integration]]\nname = \"ops\"\nsink = \"console\"\n",

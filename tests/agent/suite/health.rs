@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tempfile::TempDir;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes};
 use tokio::time::sleep;
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate, wait_until};
+use crate::common::{Ended, Process, assert_contains, tidegate, wait_until};
 
 const HEALTHY: &str = "Cluster orders is healthy.\n";
 const UNKNOWN: &str = "The health of cluster orders is unknown";
@@ -74,7 +75,7 @@ fn two_clusters(orders: &[String], billing: &[String], pager: &ClosedPort) -> Si
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn one_address_is_enough_for_a_verdict() {
-    let (folder, port) = (TempDir::new().expect("created"), ClosedPort::new());
+    let (folder, port) = (TempDir::new().expect("created"), ClosedPort::reserve());
     let clusters = [serve(|_| {}).await, serve(fill_disk).await, serve(|cluster| cluster.kill(3)).await];
     let report = |url: &str, flags: &[&str]| start(health(url, flags).current_dir(&folder).env("HOME", folder.path()));
     let [healthy, full, dead] = clusters.each_ref().map(|(_, nodes)| report(&nodes.urls()[0], &[]));
@@ -112,7 +113,7 @@ async fn the_password_comes_from_a_file_a_variable_or_a_connection_string() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn each_cluster_of_the_file_has_a_report() {
-    let ((_, orders), (_, billing), pager) = (serve(|_| {}).await, serve(fill_disk).await, ClosedPort::new());
+    let ((_, orders), (_, billing), pager) = (serve(|_| {}).await, serve(fill_disk).await, ClosedPort::reserve());
     let site = two_clusters(&orders.urls(), &billing.urls(), &pager);
     let report = |flags: &[&str]| start(site.command(&["health"]).args(flags));
     let (both, one, json) = (report(&[]), report(&["--cluster", "orders"]), report(&["--json"]));
@@ -155,7 +156,7 @@ async fn ok_to_stop_waits_until_the_dead_node_has_joined() {
 
 #[test]
 fn invalid_arguments_have_the_exit_code_2() {
-    let [port, other, pager] = [(); 3].map(|()| ClosedPort::new());
+    let [port, other, pager] = [(); 3].map(|()| ClosedPort::reserve());
     let (site, empty) = (two_clusters(&[port.url()], &[other.url()], &pager), TempDir::new().expect("created"));
     let (url, connection) =
         (format!("https://{}", port.address()), format!("kurrentdb://ops:{PASSWORD}@{}", port.address()));

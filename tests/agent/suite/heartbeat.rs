@@ -4,12 +4,13 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::process::Signal;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::model::{PagerDutyService, WebhookReceiver};
 use tidegate_testkit::server::{Server, text};
 
 use crate::common::services::{ROUTING_KEY, SIGNING_SECRET};
 use crate::common::site::Site;
-use crate::common::{ClosedPort, assert_contains, wait_until};
+use crate::common::{assert_contains, wait_until};
 
 /// A source, and an issue that opens at once.
 const MONITOR: &str = "[[source]]\ntype = \"host\"\ninterval = \"1s\"\n[detector.memory-usage]\n\
@@ -17,7 +18,7 @@ const MONITOR: &str = "[[source]]\ntype = \"host\"\ninterval = \"1s\"\n[detector
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn heartbeats_stop_while_tidegate_cannot_report_problems() {
-    let (server, port) = (Server::start(|_| text(200, "OK")).await, ClosedPort::new());
+    let (server, port) = (Server::start(|_| text(200, "OK")).await, ClosedPort::reserve());
     let heartbeat = format!("[heartbeat]\nurl = \"{}/s3cret\"\ninterval = \"1s\"\n{MONITOR}", server.url());
     let site = Site::new(&format!("{heartbeat}sink = \"console\"\n"));
     let agent = site.start();
@@ -92,7 +93,7 @@ async fn scheduled_test_passes_after_a_repeated_close() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn failed_test_message_opens_an_issue_in_the_other_integrations() {
-    let (webhook, port) = (WebhookReceiver::new([SIGNING_SECRET]), ClosedPort::new());
+    let (webhook, port) = (WebhookReceiver::new([SIGNING_SECRET]), ClosedPort::reserve());
     let mock = webhook.clone();
     let server = Server::start(move |request| mock.answer(request)).await;
     let config = |test_every: &str| {

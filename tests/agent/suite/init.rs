@@ -4,6 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
+use tidegate_testkit::acceptance::ClosedPort;
+
 use crate::common::site::Site;
 use crate::common::terminal::run_at_terminal;
 use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
@@ -237,7 +239,7 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
     let site = Site::new("");
     let other = site.write("tidegate-policy.json", "{}");
     let file = site.path("first.toml").display().to_string();
-    let node = crate::common::ClosedPort::new();
+    let node = ClosedPort::reserve();
     let printed =
         run(&["init", &file, "--node", &node.url(), "--integration", SINKS[4], "--integration", SINKS[5]]).stdout;
     assert_contains(

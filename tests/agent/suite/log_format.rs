@@ -2,9 +2,10 @@
 
 use rustix::process::Signal;
 use serde_json::Value;
+use tidegate_testkit::acceptance::ClosedPort;
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate};
+use crate::common::{Ended, Process, assert_contains, tidegate};
 
 fn parse(log: &str) -> Vec<Value> {
     log.lines().map(|line| serde_json::from_str(line).unwrap_or_else(|_| panic!("not JSON: {line}"))).collect()
@@ -12,7 +13,7 @@ fn parse(log: &str) -> Vec<Value> {
 
 #[test]
 fn each_line_from_start_to_stop_is_json_without_secrets() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let site = Site::new(&format!(
         "[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n[detector.memory-usage]\nopen = {{ above = 0.000001 }}\n\n\
          [[integration]]\nname = \"ops\"\nsink = \"webhook\"\nurl = \"{}/hook?token=hidden-word\"\n",

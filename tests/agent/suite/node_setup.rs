@@ -7,10 +7,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use tidegate::http::{Call, HttpTransport, Transport as _, tls};
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, assert_contains, run, tidegate, wait_until};
+use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
 
 struct Central {
     site: Site,
@@ -38,7 +39,7 @@ impl Central {
 
     #[track_caller]
     fn init(&self) -> String {
-        let ended = self.init_at(&self.port.address());
+        let ended = self.init_at(&self.port.address().to_string());
         assert_eq!(ended.code, Some(0), "{ended:?}");
         ended.stdout
     }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_harness::protobuf::select;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, wait_until};
+use crate::common::wait_until;
 
 const KURRENTDB: [&str; 2] = [
     include_str!("../../../crates/sources/kurrentdb/tests/fixtures/metrics/v24.10-leader.prom"),
@@ -132,7 +133,7 @@ async fn series_that_differ_only_in_their_job_stay_apart() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rules_read_up_and_keep_their_names() {
-    let (node, down) = (Server::start(|_| server::text(200, KURRENTDB[1])).await, ClosedPort::new());
+    let (node, down) = (Server::start(|_| server::text(200, KURRENTDB[1])).await, ClosedPort::reserve());
     let site = Site::new(&format!(
         "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\ngossip = false\noriginal_names = true\nnodes = ['{}']\n\
          [[source]]\ntype = 'prometheus'\ncluster = 'shop'\ninterval = '1s'\ntargets = ['{}']\n\

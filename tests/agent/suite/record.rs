@@ -1,10 +1,11 @@
 //! `tidegate record`, and the replay of its files.
 
 use rustix::process::Signal;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::Cluster;
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, Process, assert_contains, run};
+use crate::common::{Ended, Process, assert_contains, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn records_the_nodes_of_a_configuration_and_replays_them() {
@@ -43,7 +44,7 @@ async fn records_the_nodes_of_a_configuration_and_replays_them() {
 
 #[test]
 fn errors_name_the_next_step() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let console = "[[integration]]\nname = \"lines\"\nsink = \"console\"\n";
     let site = Site::new(&format!("{console}[[source]]\ntype = \"host\"\n"));
     let file = site.path("a.jsonl");

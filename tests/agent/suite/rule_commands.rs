@@ -3,11 +3,12 @@
 use std::fs::File;
 
 use serde_json::Value;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::Cluster;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, Process, assert_contains, wait_until};
+use crate::common::{Ended, Process, assert_contains, wait_until};
 
 const CONSOLE: &str = "[[integration]]\nname = \"lines\"\nsink = \"console\"\n";
 const RULES: &str = r#"
@@ -120,7 +121,7 @@ async fn lists_saves_and_probes_the_series_of_a_cluster() {
 
 #[test]
 fn metrics_reports_a_target_that_fails() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let source = format!("[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"{}\"]\n", port.url());
     let Ended { code, stderr, .. } = Site::new(&format!("{CONSOLE}{source}")).run(&["metrics", "queue"]);
     assert_eq!(code, Some(1));
@@ -149,7 +150,7 @@ async fn samples_of_a_target_are_listed_and_reach_a_sink() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn probe_reports_half_a_ratio_and_a_rule_whose_target_may_be_down() {
-    let (target, port) = (queue_target().await, ClosedPort::new());
+    let (target, port) = (queue_target().await, ClosedPort::reserve());
     let rule = |name: &str, keys: &str| format!("[[rule]]\nname = \"{name}\"\nopen = {{ above = 0 }}\n{keys}\n");
     let ratio = |queue: &str| {
         format!("rate = \"queue_depth\"\ndivided_by = \"queue_depth\"\ndivided_by_match = 'queue=\"{queue}\"'")
@@ -167,7 +168,7 @@ async fn probe_reports_half_a_ratio_and_a_rule_whose_target_may_be_down() {
 
 #[test]
 fn test_rule_plays_the_gaps_that_metrics_saves() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let rule = "[[rule]]\nname = \"gone\"\nmetric = \"queue_depth\"\nopen = { absent = \"1m\" }\n";
     let site = Site::new(&format!("{CONSOLE}{}{rule}", prometheus(&[port.url()]).replace("2s", "100ms")));
     let mut metrics = Process::of(site.command(&["metrics", "--for", "1m"]).spawn().expect("started"));

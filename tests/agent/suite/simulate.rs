@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::Value;
+use tidegate_testkit::acceptance::ClosedPort;
 use tokio::time::Instant;
 
 use crate::common::services::{Alerting, SECRETS};
 use crate::common::site::Site;
 use crate::common::slack::{self, Slack};
-use crate::common::{ClosedPort, Ended, Process, assert_contains, http, run};
+use crate::common::{Ended, Process, assert_contains, http, run};
 
 const CONSOLE: &str = "[[integration]]\nname = \"lines\"\nsink = \"console\"\nformat = \"json\"\n";
 
@@ -170,7 +171,7 @@ async fn nodes_respond_and_a_signal_closes_open_issues() {
 
 #[tokio::test]
 async fn a_signal_does_not_wait_long_for_an_unavailable_service() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let site = Site::new(&format!("{CONSOLE}{}", slack::integration("dead", &port.url(), "")));
     let mut process = start(&site, "120");
     assert_eq!(process.read_json()["state"], "open");
@@ -179,7 +180,10 @@ async fn a_signal_does_not_wait_long_for_an_unavailable_service() {
     let Ended { code, stderr, .. } = process.wait();
     assert!(began.elapsed() < Duration::from_secs(12), "{:?}: {stderr}", began.elapsed());
     assert_eq!(code, Some(1), "{stderr}");
-    assert_contains(&stderr, &["Waiting up to 3 s for dead (", "Integration dead was failing: ", &port.address()]);
+    assert_contains(
+        &stderr,
+        &["Waiting up to 3 s for dead (", "Integration dead was failing: ", &port.address().to_string()],
+    );
 }
 
 #[test]

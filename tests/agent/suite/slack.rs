@@ -1,16 +1,18 @@
 //! A disk that fills up, and four Slack integrations that fail in different ways.
 
+use std::fs::File;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::Request;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{Fault, RetryAfter};
 use tokio::time::{Instant, sleep};
 
 use crate::common::site::Site;
 use crate::common::slack::{self, Slack};
-use crate::common::{ClosedPort, assert_contains, wait_until};
+use crate::common::{assert_contains, wait_until};
 
 /// A volume in memory that all users can write to.
 const VOLUME: &str = "/dev/shm";
@@ -20,15 +22,24 @@ struct Filler {
     path: PathBuf,
     bytes: u64,
     limit: f64,
+    /// Another run of the tests would change the usage.
+    _lock: File,
 }
 
 impl Filler {
     fn new() -> Self {
+        let lock = File::open(VOLUME).expect("a directory");
+        lock.lock().expect("locked");
         let volume = rustix::fs::statvfs(VOLUME).expect("a volume");
         let (size, used) = (volume.f_blocks * volume.f_frsize, (volume.f_blocks - volume.f_bfree) * volume.f_frsize);
         let bytes = (128 << 20).min((size - used) / 2);
         let limit = (used + bytes / 2) as f64 / size as f64;
-        Self { path: PathBuf::from(format!("{VOLUME}/tidegate-test-{}", std::process::id())), bytes, limit }
+        Self {
+            path: PathBuf::from(format!("{VOLUME}/tidegate-test-{}", std::process::id())),
+            bytes,
+            limit,
+            _lock: lock,
+        }
     }
 
     fn fill(&self) {
@@ -63,7 +74,7 @@ async fn each_integration_gets_one_message_despite_failures_of_others() {
     let (working, throttling, mut failing) = (Slack::start().await, Slack::start().await, Slack::start().await);
     throttling.server.script([Fault::throttled(RetryAfter::Seconds(4))]);
     failing.server = failing.server.with_faults(fail_updates());
-    let (filler, closed) = (Filler::new(), ClosedPort::new());
+    let (filler, closed) = (Filler::new(), ClosedPort::reserve());
     let site = Site::new(&format!(
         "[[source]]\ntype = \"host\"\nnode = \"n\"\ninterval = \"500ms\"\nvolumes = [\"{VOLUME}\"]\n\n\
          [detector.core-load]\nenabled = false\n[detector.memory-usage]\nenabled = false\n\n\

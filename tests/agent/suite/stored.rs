@@ -1,11 +1,13 @@
 //! `explain`, `dead`, `replay` and `repair` from a shell without the secrets of the service.
 
+use tidegate_testkit::acceptance::ClosedPort;
+
 use crate::common::site::Site;
-use crate::common::{ClosedPort, assert_contains, run, wait_until};
+use crate::common::{assert_contains, run, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn stored_state_needs_neither_secrets_nor_a_valid_file() {
-    let port = ClosedPort::new();
+    let port = ClosedPort::reserve();
     let config = format!(
         "[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n\
          [detector.memory-usage]\nopen = {{ above = 0.000001 }}\ncritical = 1.0\n\n\

@@ -6,12 +6,13 @@ use chrono::TimeDelta;
 use rustix::process::Signal;
 use tidegate::base::{Clock as _, SystemClock};
 use tidegate_testkit::ManualClock;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::model::{PagerDutyAlert, PagerDutyService};
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::services::{Alerting, CloudWatch, ROUTING_KEY, SECRETS, alerting, cloudwatch};
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Process, assert_contains, wait_until};
+use crate::common::{Process, assert_contains, wait_until};
 
 /// Returns the exit code and the output of `tidegate test`, without logs.
 fn test(integrations: &str) -> (Option<i32>, String) {
@@ -70,10 +71,10 @@ async fn invalid_keys_are_named() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn wrong_addresses_get_advice() {
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     let other = Server::start(|_| server::text(404, "<html>no such page</html>")).await;
     for (url, cause, advice) in
-        [(closed.url(), closed.address(), "check the address"), (other.url(), "404".to_owned(), "check")]
+        [(closed.url(), closed.address().to_string(), "check the address"), (other.url(), "404".to_owned(), "check")]
     {
         let (code, output) = test(&alerting([url.clone(), url.clone(), url]));
         assert_eq!(code, Some(1), "{output}");

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use tidegate_testkit::acceptance::ClosedPort;
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, TIME_LIMIT, assert_contains, wait_until};
+use crate::common::{TIME_LIMIT, assert_contains, wait_until};
 
 const CONFIG: &str = "[status]\nlisten = \"127.0.0.1:0\"\n\
     token = \"secret-operator\"\nread_token = \"secret-reader\"\ntls_certificate = \"tls.crt\"\ntls_key = \"tls.key\"\n\
@@ -153,7 +154,7 @@ async fn unfinished_handshakes_do_not_block_alerts() {
 
 #[tokio::test]
 async fn readers_see_no_secrets_and_get_a_secure_cookie() {
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     let url = closed.url();
     let site = Site::new(&format!(
         "{CONFIG}[[integration]]\nname = \"hook\"\nsink = \"webhook\"\nurl = \"{url}/secret-path?key=secret-query\"\n\

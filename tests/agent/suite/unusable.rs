@@ -4,6 +4,7 @@ use std::net::{TcpListener, TcpStream};
 
 use serde_json::{Value, json};
 use tidegate::config::Registry;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::http::{get, send};
@@ -101,9 +102,8 @@ async fn reload_accepts_only_the_faults_that_exist_already() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn server_is_off_until_its_certificate_and_its_port_are_available() {
     let receiver = receiver().await;
-    // The ports of other tests are on 127.0.0.1.
-    let bind = || TcpListener::bind("127.0.0.76:0").expect("a port");
-    let address = bind().local_addr().expect("an address");
+    let port = ClosedPort::for_server();
+    let address = port.address();
     let site = Site::new(&format!(
         "[status]\nlisten = \"{address}\"\ntls_certificate = \"tls.crt\"\ntls_key = \"tls.key\"\n{}",
         webhook(&receiver)

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tidegate_mock_kurrentdb::Cluster;
 
 use crate::http::Connection;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 use crate::report::{count, megabytes, row, table};
 
 const CONSUMERS: usize = 500;
@@ -29,8 +29,8 @@ pub(crate) async fn measure() {
         );
     }
     cluster.advance(10 * SECOND);
-    let address = free_address();
-    let agents = [Process::agent(address, &config), Process::agent(free_address(), &source)];
+    let address = reserve_address();
+    let agents = [Process::agent(address, &config), Process::agent(reserve_address(), &source)];
     play(&cluster, 25).await;
     let before = agents.each_ref().map(|agent| agent.usage().cpu);
     let calls = play(&cluster, 60).await;

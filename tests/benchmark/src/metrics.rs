@@ -16,7 +16,7 @@ use collector::{Collector, Destination};
 use nodes::Cluster;
 use tokio::time::sleep;
 
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 use crate::report::{count, megabytes, rounded, row, table};
 use crate::setting;
 
@@ -41,7 +41,7 @@ pub(crate) async fn compare() {
 async fn measure(clusters: &[Cluster], destination: Destination) {
     let nodes = clusters.len() * nodes::PER_CLUSTER;
     let collector = Collector::start(destination);
-    let mut agent = Process::agent(free_address(), &config(clusters, destination, &collector));
+    let mut agent = Process::agent(reserve_address(), &config(clusters, destination, &collector));
     sleep(SETTLE).await;
     agent.assert_running();
     collector.take();
@@ -82,7 +82,7 @@ async fn measure(clusters: &[Cluster], destination: Destination) {
 pub(crate) async fn rate(clusters: usize, destination: Destination, delay: Duration) -> f64 {
     let clusters: Vec<Cluster> = (0..clusters).map(Cluster::start).collect();
     let collector = Collector::with_delay(destination, delay);
-    let mut agent = Process::agent(free_address(), &config(&clusters, destination, &collector));
+    let mut agent = Process::agent(reserve_address(), &config(&clusters, destination, &collector));
     sleep(SETTLE).await;
     collector.take();
     sleep(PERIOD).await;

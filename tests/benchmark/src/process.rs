@@ -2,7 +2,8 @@
 
 use std::ffi::OsStr;
 use std::fs::File;
-use std::net::{SocketAddr, TcpListener};
+use std::mem::ManuallyDrop;
+use std::net::SocketAddr;
 use std::path::{PathBuf, absolute};
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
+use tidegate_testkit::acceptance::ClosedPort;
 
 /// The unit of the times in `/proc`.
 const TICK: Duration = Duration::from_millis(10);
@@ -46,8 +48,9 @@ fn release_build() -> PathBuf {
     messages.find_map(|message| message["executable"].as_str().map(PathBuf::from)).expect("the path of the agent")
 }
 
-pub(crate) fn free_address() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port")
+/// Returns an address for a program. It stays reserved until the benchmark ends.
+pub(crate) fn reserve_address() -> SocketAddr {
+    ManuallyDrop::new(ClosedPort::for_server()).address()
 }
 
 /// The resources that a program has used.

@@ -4,13 +4,15 @@
 #![allow(clippy::disallowed_methods, reason = "waits for real processes")]
 
 use std::fs::{self, File};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
+
+use tidegate_testkit::acceptance::ClosedPort;
 
 /// The password of the user `tidegate`, which owns the database `tidegate`.
 pub const PASSWORD: &str = "hunter2";
@@ -23,7 +25,7 @@ static COUNTER: AtomicU32 = AtomicU32::new(0);
 /// A server. Dropping it stops the server and deletes its files.
 pub struct Postgres {
     folder: Folder,
-    port: u16,
+    port: ClosedPort,
     process: Option<Child>,
 }
 
@@ -43,17 +45,17 @@ impl Postgres {
     }
 
     fn start_in(folder: Folder) -> Self {
-        let mut server = Self { folder, port: free_port(), process: None };
+        let mut server = Self { folder, port: ClosedPort::for_server(), process: None };
         server.restart();
         server
     }
 
     pub fn url(&self) -> String {
-        url_at(self.port)
+        url_at(self.port())
     }
 
     pub fn port(&self) -> u16 {
-        self.port
+        self.port.address().port()
     }
 
     pub fn folder(&self) -> &Path {
@@ -83,7 +85,7 @@ impl Postgres {
     pub fn restart(&mut self) {
         self.stop();
         let mut command = self.folder.command(program("postgres"));
-        command.args(["-D", "data", "-h", "127.0.0.1", "-p", &self.port.to_string(), "-k"]).arg(self.folder());
+        command.args(["-D", "data", "-h", "127.0.0.1", "-p", &self.port().to_string(), "-k"]).arg(self.folder());
         let mut is_ready = self.client("pg_isready");
         // The default of 3 s is too short for a server that delays logins.
         is_ready.arg(format!("--timeout={}", START_TIMEOUT.as_secs()));
@@ -110,7 +112,7 @@ impl Postgres {
     /// Starts a replica that must confirm each commit. `SELECT pg_promote()` makes it writable.
     pub fn synchronous_replica(&self) -> Self {
         let replica = self.lagging_replica();
-        let primary = format!("host={} port={} user=postgres", self.folder().display(), self.port);
+        let primary = format!("host={} port={} user=postgres", self.folder().display(), self.port());
         replica.0.write("data/postgresql.auto.conf", &format!("primary_conninfo = '{primary}'\n"));
         let replica = replica.start();
         self.query("ALTER SYSTEM SET synchronous_standby_names = '*'");
@@ -135,13 +137,14 @@ impl Postgres {
 
     /// Starts `PgBouncer` in transaction mode, with fewer server connections than an agent has.
     pub fn pgbouncer(&self) -> PgBouncer {
-        let (folder, port) = (Folder::new(), free_port());
+        let (folder, reserved) = (Folder::new(), ClosedPort::for_server());
+        let port = reserved.address().port();
         folder.write("users", &format!("\"tidegate\" \"{PASSWORD}\"\n"));
         let settings = format!(
             "[databases]\ntidegate = host=127.0.0.1 port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
              unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n\
              default_pool_size = 2\nserver_round_robin = 1\n",
-            self.port
+            self.port()
         );
         folder.write("pgbouncer.ini", &settings);
         let path = ["/usr/sbin/pgbouncer"].into_iter().find(|path| Path::new(path).exists()).unwrap_or("pgbouncer");
@@ -153,7 +156,7 @@ impl Postgres {
 
     fn client(&self, name: &str) -> Command {
         let mut command = self.folder.command(program(name));
-        command.args(["-U", "postgres", "-p", &self.port.to_string(), "-h"]).arg(self.folder());
+        command.args(["-U", "postgres", "-p", &self.port().to_string(), "-h"]).arg(self.folder());
         command
     }
 
@@ -282,11 +285,4 @@ fn run(command: &mut Command) -> String {
     let output = command.output().unwrap_or_else(|error| panic!("cannot run {command:?}: {error}; {hint}"));
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()
-}
-
-/// Returns a port below those that the system assigns, so that no other test takes it during a restart.
-fn free_port() -> u16 {
-    let next = || 12_000 + (std::process::id() % 200 * 100 + COUNTER.fetch_add(1, Ordering::Relaxed)) % 20_000;
-    let mut ports = std::iter::repeat_with(next).take(20_000).filter_map(|port| u16::try_from(port).ok());
-    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("a free port")
 }

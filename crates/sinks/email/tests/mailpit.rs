@@ -1,6 +1,5 @@
 //! The e-mail sink against Mailpit, whose program is in `TIDEGATE_MAILPIT`.
 
-use std::net::TcpListener;
 use std::process::{Child, Command};
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ use tidegate_event::IssueEvent;
 use tidegate_http::{Call, HttpTransport, Transport as _};
 use tidegate_sink::{Sink as _, SinkErrorKind};
 use tidegate_sink_email::{EmailConfig, TlsMode};
-use tidegate_testkit::acceptance::deliver_until_accepted;
+use tidegate_testkit::acceptance::{ClosedPort, deliver_until_accepted};
 use tidegate_testkit::sample::Episode;
 use tokio::net::TcpStream;
 
@@ -30,8 +29,8 @@ impl Mailpit {
         write("cert", &identity.cert.pem());
         write("key", &identity.signing_key.serialize_pem());
         write("users", "alerts:s3cret");
-        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
-        let [smtp, api] = listeners.map(|listener| listener.local_addr().expect("an address").port());
+        let ports = [(); 2].map(|()| ClosedPort::for_server());
+        let [smtp, api] = ports.each_ref().map(|port| port.address().port());
         let process = Command::new(std::env::var("TIDEGATE_MAILPIT").expect("TIDEGATE_MAILPIT"))
             .current_dir(&folder)
             .args(["--smtp", &format!("127.0.0.1:{smtp}"), "--listen", &format!("127.0.0.1:{api}")])

@@ -1,6 +1,6 @@
 //! Tests with the real ntfy server. `TIDEGATE_NTFY` is the path of its program.
 
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::{Child, Command};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use tidegate_event::{IssueEvent, IssueKey, Labels, Resource, Severity};
 use tidegate_http::{Call, HttpTransport, Transport as _};
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_ntfy::{Ntfy, NtfyConfig};
-use tidegate_testkit::acceptance::deliver;
+use tidegate_testkit::acceptance::{ClosedPort, deliver};
 use tidegate_testkit::sample::{self, Episode};
 
 const TOKEN: &str = "tk_0123456789abcdefghijklmnopqrs";
@@ -29,7 +29,8 @@ struct Server {
 impl Server {
     async fn start() -> Self {
         let program = std::env::var("TIDEGATE_NTFY").expect("TIDEGATE_NTFY must be the path of ntfy");
-        let address = TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).expect("a free port");
+        let port = ClosedPort::for_server();
+        let address = port.address();
         let folder = TempDir::new().expect("a folder");
         let config = format!(
             "listen-http: '{address}'\nauth-file: auth.db\nauth-default-access: deny-all\n\

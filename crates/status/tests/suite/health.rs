@@ -6,6 +6,7 @@ use tidegate_event::Notification;
 use tidegate_router::{Handle, Router};
 use tidegate_status::{Bound, Status, StatusErrorKind};
 use tidegate_store::{MemoryLog, MemoryState, StoreErrorKind};
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::faults::{Effect, FaultyState, StoreFault};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
@@ -173,13 +174,12 @@ async fn addresses_in_use_or_of_other_machines_are_errors() {
 
 #[tokio::test(start_paused = true)]
 async fn an_incomplete_request_does_not_delay_the_shutdown() {
-    let router = router();
-    let server = Server::start(router.handle()).await;
+    let (router, port) = (router(), ClosedPort::for_server());
+    let server = Server::serve(Status::new(router.handle()).bind(port.address()).await.expect("a reserved port"));
     let mut client = TcpStream::connect(server.address).await.expect("the server listens");
     client.write_all(b"GET /health/live HTTP/1.1\r\n").await.expect("sent");
-    let address = server.address;
     server.stop().await;
-    assert!(TcpStream::connect(address).await.is_err(), "the port is closed");
+    assert!(TcpStream::connect(port.address()).await.is_err(), "the port is closed");
 }
 
 #[tokio::test(start_paused = true)]

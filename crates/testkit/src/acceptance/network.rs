@@ -1,6 +1,7 @@
 //! Network faults that every sink must report alike.
 
 use std::fmt::Debug;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use tidegate_base::Random;
@@ -144,13 +145,30 @@ pub struct ClosedPort(TcpSocket);
 impl ClosedPort {
     /// Reserves a free port.
     pub fn reserve() -> Self {
+        Self::bind(false)
+    }
+
+    /// Reserves a free port for a server that starts later. The port stays reserved while that server is down.
+    ///
+    /// The server must set `SO_REUSEADDR`, as most do. Only Linux is known to let it listen on a reserved port.
+    pub fn for_server() -> Self {
+        Self::bind(true)
+    }
+
+    fn bind(is_reusable: bool) -> Self {
         let socket = TcpSocket::new_v4().expect("a socket");
+        socket.set_reuseaddr(is_reusable).expect("a socket");
         socket.bind(([127, 0, 0, 1], 0).into()).expect("a free port");
         Self(socket)
     }
 
+    /// Returns the address and port.
+    pub fn address(&self) -> SocketAddr {
+        self.0.local_addr().expect("an address")
+    }
+
     /// Returns `http://127.0.0.1:<port>`.
     pub fn url(&self) -> String {
-        format!("http://{}", self.0.local_addr().expect("an address"))
+        format!("http://{}", self.address())
     }
 }

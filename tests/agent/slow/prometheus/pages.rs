@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate::event::internal::desaturate;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{Server, text};
 use tokio::time::sleep;
 
 use super::Prometheus;
-use crate::common::ClosedPort;
 use crate::common::http::send;
 use crate::common::site::Site;
 
@@ -108,7 +108,7 @@ async fn read_with_prometheus(site: &Site, server: &Server) -> Vec<Sample> {
     let job = json!({ "job_name": "pages", "scrape_interval": "3s", "static_configs": targets });
     site.write("prometheus.yml", json!({ "scrape_configs": [job] }).to_string());
     let port = ClosedPort::for_server();
-    let address = port.address();
+    let address = port.address().to_string();
     let mut command = Command::new(std::env::var_os("TIDEGATE_PROMETHEUS").expect("TIDEGATE_PROMETHEUS"));
     command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address", &address]);
     let _prometheus = Prometheus(command.current_dir(site.path("")).stderr(Stdio::null()).spawn().expect("started"));

@@ -5,11 +5,11 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use flate2::read::GzDecoder;
 use tidegate_base::{Clock as _, ManualClock, SystemClock};
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::server::Server;
 
-use crate::common::ClosedPort;
 use crate::common::services::ROUTING_KEY;
 use crate::common::slack::Slack;
 
@@ -47,7 +47,7 @@ impl Services {
 
     /// Points a configuration at the mocks.
     pub(super) fn redirect(&self, config: &str) -> String {
-        let mut config = config.replace("127.0.0.1:2115", &self.status_port.address());
+        let mut config = config.replace("127.0.0.1:2115", &self.status_port.address().to_string());
         for (sink, server) in [("slack", &self.slack.server), ("pagerduty", &self.pager_server)] {
             let key = format!("sink = \"{sink}\"\n");
             config = config.replace(&key, &format!("{key}endpoint = \"{}\"\n", server.url()));

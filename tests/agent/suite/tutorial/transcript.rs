@@ -30,7 +30,7 @@ pub(super) struct Transcript {
 impl Transcript {
     pub(super) fn new(services: &Services, directory: &Path) -> Self {
         let mut names = vec![
-            (services.status_port.address(), "127.0.0.1:2115".to_owned()),
+            (services.status_port.address().to_string(), "127.0.0.1:2115".to_owned()),
             (directory.display().to_string(), "/home/anna/tidegate".to_owned()),
             ("on 127.0.0.1: ".to_owned(), format!("on node{FOLLOWER}: ")),
         ];

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use super::PER_REQUEST;
 use super::receiver::Receiver;
 use crate::http::Connection;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 
 #[derive(Clone, Copy)]
 pub(super) enum Program {
@@ -51,7 +51,7 @@ impl Setup {
     /// Calls `start` with the address for the program and the URL of the receiver.
     pub(super) async fn start_with(start: impl FnOnce(SocketAddr, &str) -> Process) -> Self {
         let receiver = Receiver::start();
-        let address = free_address();
+        let address = reserve_address();
         let mut process = start(address, &format!("http://{}/", receiver.address()));
         sleep(Duration::from_secs(1)).await;
         process.assert_running();

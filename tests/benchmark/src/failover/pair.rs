@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::receiver::Receiver;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 
 /// Lets the first process become the sender before the second one starts.
 const HEAD_START: Duration = Duration::from_secs(3);
@@ -50,7 +50,7 @@ impl Pair {
 
     /// Starts two Alertmanagers with the default times of a cluster. They send each alert on its own, at once.
     pub(super) async fn alertmanagers() -> Self {
-        let gossip = [free_address(), free_address()];
+        let gossip = [reserve_address(), reserve_address()];
         Self::start(|index, address, url| {
             let config = json!({
                 "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s", "group_interval": "20s" },
@@ -73,7 +73,7 @@ impl Pair {
     async fn start(start: impl Fn(usize, SocketAddr, &str) -> Process) -> Self {
         let receiver = Receiver::start();
         let start_one = |index: usize| {
-            let address = free_address();
+            let address = reserve_address();
             (start(index, address, &receiver.url(index)), address)
         };
         let first = start_one(0);

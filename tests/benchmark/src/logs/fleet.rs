@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::file::line;
 use crate::http::Server;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 
 pub(crate) const NODES: usize = 300;
 const LINES_PER_SECOND: usize = 10;
@@ -45,7 +45,7 @@ pub(crate) async fn rate(delay: Duration) -> f64 {
             path.display()
         );
     }
-    let mut agent = Process::agent(free_address(), &config);
+    let mut agent = Process::agent(reserve_address(), &config);
     let mut seconds = tokio::time::interval(Duration::from_secs(1));
     for second in 0..=WARM_UP_SECONDS + SECONDS {
         seconds.tick().await;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use super::file::LogFile;
 use super::{floor, rules};
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 use crate::setting;
 
 const SECRET: &str = "whsec_dGlkZWdhdGUtYmVuY2htYXJrLXNlY3JldC0wMDE=";
@@ -51,9 +51,9 @@ pub(super) enum Program {
 impl Program {
     pub(super) fn start(self, file: &LogFile, receiver: SocketAddr) -> Process {
         match self {
-            Self::Tidegate => Process::agent(free_address(), &agent_config(file, receiver)),
+            Self::Tidegate => Process::agent(reserve_address(), &agent_config(file, receiver)),
             Self::TidegateWithRules => {
-                Process::agent(free_address(), &(agent_config(file, receiver) + &rules::config()))
+                Process::agent(reserve_address(), &(agent_config(file, receiver) + &rules::config()))
             }
             Self::SyslogNg { buffer, workers } => {
                 let arguments = [

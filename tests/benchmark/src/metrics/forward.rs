@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use super::collector::Collector;
 use super::otlp::OTLP;
 use crate::http::{Server, empty_response, response};
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 use crate::report::{count, megabytes, row, table};
 use crate::rules::workload::{self, SERIES_PER_TARGET};
 use crate::setting;
@@ -102,7 +102,7 @@ async fn agent(targets: Targets) -> Run {
     let _ = writeln!(config, "interval = '{}s'", targets.workload.interval.as_secs());
     let _ = writeln!(config, "[[integration]]\nname = 'metrics'\n{}\nsource = 'metrics'", OTLP.settings);
     let _ = writeln!(config, "endpoint = 'http://{}'", collector.address());
-    let mut process = Process::agent(free_address(), &config);
+    let mut process = Process::agent(reserve_address(), &config);
     sleep(targets.workload.warm_up).await;
     collector.take();
     let run = targets.measure(&mut process).await;
@@ -122,7 +122,7 @@ async fn vmagent(targets: Targets) -> Run {
         "global": {"scrape_interval": format!("{}s", targets.workload.interval.as_secs())},
         "scrape_configs": [{"job_name": "shop", "static_configs": [{"targets": addresses}]}],
     });
-    let listen = format!("-httpListenAddr={}", free_address());
+    let listen = format!("-httpListenAddr={}", reserve_address());
     let url = format!("-remoteWrite.url=http://{}/api/v1/write", receiver.address);
     let arguments = ["-promscrape.config=config", "-remoteWrite.tmpDataPath=data", &listen, &url];
     let mut process = Process::start("vmagent", &arguments, &config.to_string());

@@ -8,7 +8,7 @@ use super::collector::Collector;
 use super::nodes::Cluster;
 use super::{PERIOD, SETTLE, config, otlp};
 use crate::http::Connection;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 use crate::report::{count, row, table};
 use crate::setting;
 
@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(1_200);
 /// Runs `home-page`.
 pub(crate) async fn measure() {
     let clusters: Vec<Cluster> = (0..setting("BENCH_CLUSTERS").unwrap_or(1_000)).map(Cluster::start).collect();
-    let (address, collector) = (free_address(), Collector::start(otlp::OTLP));
+    let (address, collector) = (reserve_address(), Collector::start(otlp::OTLP));
     let mut agent = Process::agent(address, &config(&clusters, otlp::OTLP, &collector));
     // The strips need a second gossip round.
     sleep(SETTLE + PERIOD).await;

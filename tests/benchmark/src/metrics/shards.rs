@@ -9,7 +9,7 @@ use super::collector::Collector;
 use super::nodes::{self, Cluster};
 use super::{PERIOD, SETTLE, config, otlp};
 use crate::http::{Server, empty_response};
-use crate::process::{Process, cpu_time_with_children, free_address};
+use crate::process::{Process, cpu_time_with_children, reserve_address};
 use crate::report::{count, row, table};
 use crate::setting;
 
@@ -43,7 +43,7 @@ pub(crate) async fn measure() {
     let mut agents = Vec::new();
     for (shard, collector) in collectors.iter().enumerate() {
         let config = config(&clusters, otlp::OTLP, collector) + &alerts;
-        let start = || Process::agent_of_shard(free_address(), &database.url(), &format!("shard-{shard}"), &config);
+        let start = || Process::agent_of_shard(reserve_address(), &database.url(), &format!("shard-{shard}"), &config);
         agents.extend([start(), start()]);
     }
 

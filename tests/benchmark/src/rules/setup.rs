@@ -8,7 +8,7 @@ use tempfile::NamedTempFile;
 
 use super::receiver::Receiver;
 use crate::http::Server;
-use crate::process::{Process, free_address};
+use crate::process::{Process, reserve_address};
 
 /// The content type of the targets.
 pub(super) const TEXT: &str = "text/plain; version=0.0.4";
@@ -63,7 +63,7 @@ impl Setup {
         for Rule { name, keys, .. } in rules.iter().filter(|rule| !rule.keys.is_empty()) {
             let _ = writeln!(config, "[[rule]]\nname = '{name}'\n{keys}");
         }
-        Self { process: Process::agent(free_address(), &config), receiver, _rule_file: None }
+        Self { process: Process::agent(reserve_address(), &config), receiver, _rule_file: None }
     }
 
     /// Starts Prometheus. Its files are JSON, which is valid YAML.
@@ -80,7 +80,7 @@ impl Setup {
             "alerting": {"alertmanagers": [{"static_configs": [{"targets": [receiver.address()]}]}]},
             "scrape_configs": [{"job_name": "shop", "static_configs": [{"targets": targets}]}],
         });
-        let listen = format!("--web.listen-address={}", free_address());
+        let listen = format!("--web.listen-address={}", reserve_address());
         let arguments = ["--config.file=config", "--storage.tsdb.path=data", &listen];
         let process = Process::start("prometheus", &arguments, &config.to_string());
         Self { process, receiver, _rule_file: Some(rule_file) }

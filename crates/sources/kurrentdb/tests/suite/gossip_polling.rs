@@ -5,6 +5,7 @@ use http::Response;
 use tidegate_base::Secret;
 use tidegate_event::{ClusterViews, ViewError, ViewErrorKind};
 use tidegate_source_kurrentdb::KurrentDb;
+use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{Fault, Point, Server, text};
 use tokio::time::{Instant, timeout};
 
@@ -147,8 +148,8 @@ async fn timeouts_and_failed_connections_have_distinct_errors() {
     }
     assert_eq!(error_for_fault(Fault::Garbage).await.message, format!("the response is not HTTP{hint}"));
     let server = Server::start(|_| text(503, "")).await;
-    let free_port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
-    let nodes = [server.url(), format!("http://{free_port}")];
+    let closed = ClosedPort::reserve();
+    let nodes = [server.url(), closed.url()];
     let builder = KurrentDb::builder("orders").with_nodes(nodes).without_metrics();
     let error = Intakes::open(builder).await.view(1).await.expect_err("an error");
     assert_eq!(error.kind, ViewErrorKind::Refused);
