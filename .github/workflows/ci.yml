@@ -23,4 +23,9 @@ jobs:
             ~/.cache/tidegate-api/tool-*
             ~/.cache/tidegate-api/releases
           key: api-${{ hashFiles('tests/compat/api', '.github/workflows/ci.yml') }}
+      # With micromamba and current package lists, .ci/run can install all tools in .ci/tools that the runner lacks.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: sudo apt-get update
       - run: .ci/run

@@ -5,8 +5,8 @@ import * as programs from "../../tests/agent/browser/programs.mjs";
 
 /** Starts Mailpit, and returns its URL and its SMTP port. */
 async function startMailpit() {
-  const web = await programs.freeAddress();
-  const smtp = await programs.freeAddress();
+  const web = await programs.reserveAddress();
+  const smtp = await programs.reserveAddress();
   const output = programs.start("mailpit", ["--listen", web, "--smtp", smtp, "--disable-version-check"]);
   await programs.waitFor("Mailpit", () => fetch(`http://${web}`).catch(() => void output()));
   return { url: `http://${web}`, port: smtp.split(":")[1] };
