@@ -18,8 +18,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_tidegate");
-/// The time limit for everything that a test waits for.
+/// The time limit for a condition that a test waits for.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(90);
+/// The time after which a process counts as hung. The demo needs 15 s of CPU time, and may get a tenth of a core.
+const PROCESS_TIME_LIMIT: Duration = Duration::from_mins(5);
 
 /// Waits until `condition` holds, and returns when it did.
 #[track_caller]
@@ -103,7 +105,7 @@ impl Process {
         let id = Pid::from_child(&child);
         let (sender, dropped) = mpsc::channel();
         std::thread::spawn(move || {
-            if dropped.recv_timeout(TIME_LIMIT) == Err(RecvTimeoutError::Timeout) {
+            if dropped.recv_timeout(PROCESS_TIME_LIMIT) == Err(RecvTimeoutError::Timeout) {
                 let _ = kill_process(id, Signal::KILL);
             }
         });
