@@ -52,6 +52,8 @@ impl Status {
     }
 
     /// Creates a server with only the route for the [node agents](Notifications::with_node_agents) of `notifications`.
+    ///
+    /// Add [a certificate](Self::with_tls), because their requests carry a token.
     #[doc(hidden)]
     pub fn for_node_agents(handle: Handle, notifications: Notifications) -> Self {
         Self { is_only_for_node_agents: true, ..Self::new(handle).with_notifications(notifications) }

@@ -16,7 +16,7 @@ pub(super) struct Links {
 impl Links {
     /// Adds the links to the issues, and the acknowledge command to those that `will_escalate`.
     ///
-    /// Other events are not copied.
+    /// An event is copied only if it changes.
     pub(super) fn add_to(
         &self,
         mut batch: Vec<Delivery>,
