@@ -1,7 +1,7 @@
 //! Fails if the agent allocates a tenth more for a log line or an alert than the figures below.
 //!
 //! The test starts itself as the agent, with an allocator that counts, the default detectors, the stores on disk and a signed
-//! webhook. It subtracts a run without events. It measures no time, so the load of the machine matters little.
+//! webhook. It subtracts a run without events. That run lasts equally long, because the agent's timers allocate too.
 //!
 //! Run: `cargo test -p tidegate-agent --test allocations`. After an intended change, copy the printed figures into `LINE`
 //! and `ALERT`, and explain an increase in the commit message.
@@ -17,6 +17,7 @@ use tidegate::config::Registry;
 use tidegate_agent_lib::Agent;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::server::Server;
+use tokio::sync::Barrier;
 
 use crate::common::http::send;
 use crate::common::services::SIGNING_SECRET;
@@ -65,9 +66,9 @@ fn run_agent() -> ExitCode {
 
 #[tokio::main]
 async fn compare() -> ExitCode {
-    let idle = measure(0, 0).await;
-    let line = measure(LINES, 0).await.per_event(idle, LINES);
-    let alert = measure(0, ALERTS).await.per_event(idle, ALERTS);
+    let done = Barrier::new(3);
+    let (idle, lines, alerts) = tokio::join!(measure(0, 0, &done), measure(LINES, 0, &done), measure(0, ALERTS, &done));
+    let (line, alert) = (lines.per_event(idle, LINES), alerts.per_event(idle, ALERTS));
     let mut code = ExitCode::SUCCESS;
     for (name, found, expected) in [("LINE", line, LINE), ("ALERT", alert, ALERT)] {
         println!("const {name}: Cost = Cost {{ allocations: {:.1}, bytes: {:.0}.0 }};", found.allocations, found.bytes);
@@ -79,8 +80,8 @@ async fn compare() -> ExitCode {
     code
 }
 
-/// Runs the agent until it has delivered these numbers of lines and alerts. Returns its total cost.
-async fn measure(lines: usize, alerts: usize) -> Cost {
+/// Lets the agent deliver lines and alerts, and stops it when all runs are `done`. Returns its total cost.
+async fn measure(lines: usize, alerts: usize, done: &Barrier) -> Cost {
     let webhook = WebhookReceiver::new([SIGNING_SECRET]);
     let mock = webhook.clone();
     let server = Server::start(move |request| mock.answer(request)).await;
@@ -94,6 +95,7 @@ async fn measure(lines: usize, alerts: usize) -> Cost {
     assert_eq!(response.map(|response| response.status), Some(200));
     wait_until("all lines", || webhook.item_count() == lines).await;
     wait_until("all alerts", || webhook.messages().len() >= alerts).await;
+    done.wait().await;
 
     let output = agent.stop().await;
     let totals = output.lines().find_map(|line| line.strip_prefix(TOTALS)).expect("the totals");

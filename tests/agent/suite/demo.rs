@@ -28,7 +28,9 @@ async fn shows_a_past_outage_and_an_open_alert_and_leaves_nothing_behind() {
     let mut command = tidegate(&["demo"]);
     command.current_dir(folder.path()).env("HOME", folder.path()).env("TMPDIR", folder.path());
     let mut demo = Process::of(command.spawn().expect("started"));
-    let opening = demo.read_log_until("Ctrl-C");
+    let opening = demo.read_log_until("Simulating the last hour");
+    let started = SystemClock::new().now();
+    let opening = opening + &demo.read_log_until("Ctrl-C");
     assert!(opening.contains("simulated") && !opening.contains("WARN"), "{opening}");
     let address = opening.split_once("http://").and_then(|(_, rest)| rest.split('/').next()).expect("an address");
     assert!(address.starts_with("127.0.0.1:") && !address.ends_with(":2115"), "{address}");
@@ -57,7 +59,7 @@ async fn shows_a_past_outage_and_an_open_alert_and_leaves_nothing_behind() {
     let cluster = json(address, "/api/v1/clusters/orders").await;
     let alert = &cluster["problems"][0];
     assert_eq!(alert["kind"], "subscription-stalled");
-    assert!((15..=17).contains(&(now - time(&alert["began_at"])).num_minutes()), "{alert}");
+    assert!((15..=17).contains(&(started - time(&alert["began_at"])).num_minutes()), "{alert}");
     assert!((now - time(&cluster["nodes"][0]["readings"][0]["at"])).abs() < TimeDelta::minutes(1), "{cluster}");
     // The scenario lacks a majority for two minutes and the start of a node. It can span a midnight.
     let days = cluster["figures"]["uptime"].as_array().expect("a list");

@@ -198,8 +198,8 @@ async fn second_signal_stops_without_waiting_for_output() {
     assert_contains(&stderr, &["tidegate: stopped by a second "]);
 }
 
-#[test]
-fn measurements_equal_those_of_the_system() {
+#[tokio::test]
+async fn measurements_equal_those_of_the_system() {
     let mut loads = vec![load()];
     let agent = std::thread::spawn(|| {
         let mut process = start(&["run"], &["--json", "--metrics", "--volume", "/"]);
@@ -216,7 +216,7 @@ fn measurements_equal_those_of_the_system() {
     });
     // The load changes every five seconds.
     while !agent.is_finished() {
-        std::thread::sleep(Duration::from_millis(20));
+        tokio::time::sleep(Duration::from_millis(20)).await;
         loads.push(load());
     }
     let samples = agent.join().expect("no panic");

@@ -2,11 +2,11 @@ use super::site::{NODE, Site};
 
 #[tokio::test]
 async fn pages_show_names_and_responses_as_text() {
-    let site = Site::start().await;
+    let site = Site::rejecting_issues().await;
     site.open_issue(NODE).await;
     site.notify("<u>id</u>").await;
-    let issues = site.json("/api/v1/issues").await;
-    assert_eq!(site.json("/api/v1/issues?cluster=orders").await["total"], 1);
+    let issues = site.json("/api/v1/issues?cluster=orders").await;
+    assert_eq!(issues["total"], 1);
     assert_eq!(site.json("/api/v1/issues?cluster=billing").await["total"], 0);
     let episode = issues["items"][0]["episode"].as_str().expect("an episode");
     let escaped = "&#60;script&#62;a &#38; &#34;b&#34;&#60;/script&#62;";
@@ -17,7 +17,8 @@ async fn pages_show_names_and_responses_as_text() {
     let hostile = form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
     assert_eq!(site.submit("/mutes/plan", &hostile).await.code, 303);
     for (path, expected) in [
-        ("/", vec![escaped, "1 open issue", "92.0 %, limit 90 %", "title=\"Notified: ops. Failed for down: "]),
+        ("/?q=memory-usage", vec!["1 open issue"]),
+        ("/", vec![escaped, "92.0 %, limit 90 %", "title=\"Notified: ops. Failed for down: "]),
         (
             &format!("/issues/{episode}"),
             vec![

@@ -9,7 +9,7 @@ use tidegate_base::{Clock, SystemClock};
 use tidegate_detect::Threshold;
 use tidegate_event::{Event, EventKind, Notification, Resource, Sample, Severity};
 use tidegate_router::{Handle, Integration, Router, RouterBuilder, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, EventKinds, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 use tidegate_status::{Status, StatusPage};
 use tidegate_testkit::mock::MockSink;
 use tokio::time::{sleep, timeout};
@@ -58,22 +58,31 @@ impl Site {
     }
 
     pub(crate) async fn with_server(page: StatusPage, configure: impl FnOnce(Status) -> Status) -> Self {
+        Self::serve(Self::router([EventKind::Notification]), page, configure).await
+    }
+
+    /// Starts a site whose integration `strict` rejects issues too. That opens a further issue after 3 s.
+    pub(crate) async fn rejecting_issues() -> Self {
+        Self::serve(Self::router([EventKind::Issue, EventKind::Notification]), StatusPage::new(), |status| status).await
+    }
+
+    fn router(rejected: impl Into<EventKinds>) -> RouterBuilder {
         let subscription = || Subscription::new([EventKind::Issue, EventKind::Notification]);
         let integration = |name: &str, answer| Integration::new(name, service(name, answer), subscription());
         let quiet = integration("quiet", || Ok(Outcome::Accepted(None)));
-        let router = Router::builder()
+        let strict = integration("strict", || {
+            let reason = Reason::new("the channel does not exist").with_answer("<i>channel_not_found</i>");
+            Ok(Outcome::Rejected(reason))
+        });
+        Router::builder()
             .with_detector(Threshold::memory_usage().build().expect("valid limits"))
             .with_detector(Threshold::core_load().build().expect("valid limits"))
             .with_integration(integration("ops", || Ok(Outcome::Accepted(None))))
-            .with_integration(integration("strict", || {
-                let reason = Reason::new("the channel does not exist").with_answer("<i>channel_not_found</i>");
-                Ok(Outcome::Rejected(reason))
-            }))
+            .with_integration(strict.with_subscription(Subscription::new(rejected)))
             .with_integration(integration("down", || {
                 Err(SinkError::new(SinkErrorKind::Unreachable, "no connection to down.example"))
             }))
-            .with_integration(quiet.with_subscription(subscription().with_min_severity(Severity::Critical)));
-        Self::serve(router, page, configure).await
+            .with_integration(quiet.with_subscription(subscription().with_min_severity(Severity::Critical)))
     }
 
     pub(crate) async fn serve(

@@ -96,7 +96,7 @@ async fn probe_shows_each_checkpoint_and_the_settings_that_do_not_fit() {
     let consumers =
         [consumer("a", "$all"), consumer("b", "$all").with_stream_prefixes(["order-"]), consumer("c", "Order-1")];
     let mut position = 0;
-    let mut setup = Setup::new(consumers, |streams| {
+    let mut setup = Setup::new(consumers.clone(), |streams| {
         position = streams.append("Order-1", "Placed", "SECRET");
         for name in ["a", "b", "c"] {
             streams.save_checkpoint(name, Some(position));
@@ -105,6 +105,8 @@ async fn probe_shows_each_checkpoint_and_the_settings_that_do_not_fit() {
     })
     .await;
     setup.expect(&["1@Order-1", UNMATCHED, "checkpoint beyond the end"]).await;
+    // A probe has only one round, which would scan for just 50 ms at the pace of the tests.
+    setup.source = super::source(&setup.nodes.0, &setup.nodes.1, 1.0, consumers);
     let probe = setup.source.inspect().await;
     let first = format!("consumer a: checkpoint {position} at 0@Order-1 (Placed); next event 1@Order-1 (Paid); ");
     assert!(probe.found[0].starts_with(&first), "{probe:?}");
