@@ -158,7 +158,7 @@ impl<'a> Reader<'a> {
         for (problem, issue) in problems.iter_mut().zip(&parts.issues).take(MAX_ISSUES) {
             problem.muted = self.is_muted(issue);
         }
-        let not_watched = not_watched(snapshot, &cluster);
+        let not_watched = not_watched(snapshot, cluster.name.as_ref());
         // After a reload, the readings are those of the former router, and the detectors have no data yet.
         let is_assessed =
             !snapshot.tracks_coverage || snapshot.coverage.iter().any(|one| one.resource.cluster == cluster.name);
@@ -212,8 +212,9 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn not_watched(snapshot: &Snapshot, cluster: &Cluster) -> Vec<CoverageLine> {
-    let own = snapshot.coverage.iter().filter(|one| cluster.name.is_some() && one.resource.cluster == cluster.name);
+/// Returns the kinds of issue that cannot be detected in a cluster.
+pub fn not_watched(snapshot: &Snapshot, cluster: Option<&Name>) -> Vec<CoverageLine> {
+    let own = snapshot.coverage.iter().filter(|one| cluster.is_some() && one.resource.cluster.as_ref() == cluster);
     own.flat_map(|one| one.lines.iter()).filter(|line| line.state == CoverageState::NotWatched).cloned().collect()
 }
 

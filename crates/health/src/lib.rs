@@ -40,7 +40,7 @@ pub use verdict::{HealthState, Problem};
 /// Items for the status page. They can change in any version.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::cluster::{Cluster, Details, Parts, Reader, rank};
+    pub use crate::cluster::{Cluster, Details, Parts, Reader, not_watched, rank};
     pub use crate::consumers::{Consumer, OpenIssue};
     pub use crate::facts;
     pub use crate::format::{optional_time, value};

@@ -117,11 +117,14 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
     let Ok(address) = listener.local_addr() else { return };
     let mut changes = cluster.changes();
     let mut open = Some((listener, JoinSet::new()));
-    let mut reservation = None;
+    let mut reservation: Option<TcpSocket> = None;
     loop {
         changes.borrow_and_update();
         if !cluster.listens(node) {
-            if let Some((listener, _)) = open.take() {
+            let reserved = reservation.as_ref().and_then(|socket| socket.local_addr().ok());
+            if let Some((listener, _)) = open.take()
+                && listener.local_addr().ok() != reserved
+            {
                 reservation = reserve(&listener).ok().or(reservation);
             }
         } else if open.is_none() {

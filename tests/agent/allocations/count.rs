@@ -24,9 +24,11 @@ use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::wait_until;
 
-// The bytes include the 64 KiB that hyper reserves for the headers of each response.
-const LINE: Cost = Cost { allocations: 7.4, bytes: 4880.0 };
-const ALERT: Cost = Cost { allocations: 163.3, bytes: 135_323.0 };
+const LINE: Cost = Cost { allocations: 7.4, bytes: 3335.0 };
+const ALERT: Cost = Cost { allocations: 163.3, bytes: 69_787.0 };
+
+/// The bytes that hyper reserves for the headers of each response. They would widen the margin, so they do not count.
+const HEADER_BUFFER: usize = 64 * 1024;
 
 /// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
 const LINES: usize = 3_500;
@@ -100,7 +102,8 @@ async fn measure(lines: usize, alerts: usize, done: &Barrier) -> Cost {
     let output = agent.stop().await;
     let totals = output.lines().find_map(|line| line.strip_prefix(TOTALS)).expect("the totals");
     let (allocations, bytes) = totals.split_once(' ').expect("two numbers");
-    Cost { allocations: allocations.parse().expect("a number"), bytes: bytes.parse().expect("a number") }
+    let bytes = bytes.parse::<usize>().expect("a number") - server.received().len() * HEADER_BUFFER;
+    Cost { allocations: allocations.parse().expect("a number"), bytes: bytes as f64 }
 }
 
 fn config(url: &str) -> String {

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { chromium } from "playwright-core";
@@ -128,5 +128,10 @@ export async function startNginx(address, location) {
 
 export function startBrowser() {
   const offline = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"];
-  return chromium.launch({ executablePath: variable("CHROMIUM"), args: offline });
+  const directories = variable("PATH").split(delimiter);
+  const executablePath = ["chromium-headless-shell", "chromium", "google-chrome"]
+    .flatMap((name) => directories.map((directory) => join(directory, name)))
+    .find(existsSync);
+  assert(executablePath, "neither Chromium nor Chrome is installed");
+  return chromium.launch({ executablePath, args: offline });
 }

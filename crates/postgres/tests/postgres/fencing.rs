@@ -90,17 +90,9 @@ async fn a_blocked_save_delays_no_renewal_and_hides_no_record_from_its_retry() {
 async fn the_server_ends_blocked_statements_that_have_timed_out_also_through_pgbouncer() {
     let server = Postgres::start();
     let bouncer = server.pgbouncer();
-    let short = Duration::from_secs(1);
-    let hasty = |url: &str, name: &str| database(url).with_timeout(short).shard(name).with_lease(short);
-    let mut states = Vec::new();
-    for (url, name) in [(server.url(), "direct"), (bouncer.url(), "pooled")] {
-        // A slow machine can exceed the short time limits.
-        states.push(loop {
-            if let Ok(Some(state)) = hasty(&url, name).acquire(&agent("a")).await {
-                break state;
-            }
-        });
-    }
+    let hasty = |url: &str, name: &str| database(url).with_timeout(SHORT).shard(name).with_lease(SHORT);
+    let states =
+        [acquire(&hasty(&server.url(), "direct"), "a").await, acquire(&hasty(&bouncer.url(), "pooled"), "a").await];
     let blocker = connect(&server).await;
     let locks = ["shard", "fence", "agent"].map(|table| format!("SELECT FROM tidegate_{table} FOR UPDATE;"));
     blocker.batch_execute(&format!("BEGIN; {}", locks.concat())).await.expect("locked");

@@ -282,7 +282,7 @@ impl Integrations {
         let _entered = sink_runtime.as_ref().map(runtime::Handle::enter);
         let mut wake = self.send_alerts(saves, now);
         let tasks = &mut self.tasks;
-        for state in callable(&mut self.all, &self.former_calls).filter(|state| !state.is_suspended) {
+        for (_, state) in callable(&mut self.all, &self.former_calls).filter(|(_, state)| !state.is_suspended) {
             wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
             state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
@@ -298,11 +298,10 @@ impl Integrations {
     fn send_alerts(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
         let mut calls = Vec::new();
         let mut wake = None;
-        for state in callable(&mut self.all, &self.former_calls) {
+        for (name, state) in callable(&mut self.all, &self.former_calls) {
             let next = if state.is_suspended {
                 state.send_closes(&mut self.tasks, &self.links, now)
             } else {
-                let name = state.integration.name().clone();
                 state.take_alerts(saves, now, |ticket, batch| calls.push((name.clone(), ticket, batch)))
             };
             wake = sooner(wake, next);
@@ -539,6 +538,6 @@ impl Integrations {
 fn callable<'a>(
     all: &'a mut BTreeMap<Name, IntegrationState>,
     former_calls: &BTreeMap<Name, usize>,
-) -> impl Iterator<Item = &'a mut IntegrationState> {
-    all.iter_mut().filter(|(name, _)| !former_calls.contains_key(*name)).map(|(_, state)| state)
+) -> impl Iterator<Item = (&'a Name, &'a mut IntegrationState)> {
+    all.iter_mut().filter(|(name, _)| !former_calls.contains_key(*name))
 }

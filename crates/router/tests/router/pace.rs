@@ -50,6 +50,19 @@ async fn lines_are_acknowledged_as_fast_as_the_lane_reads_them() {
     assert_eq!(acknowledged(&mut acks), 2, "saved lines are acknowledged at the stop");
 }
 
+#[tokio::test(start_paused = true)]
+async fn each_single_line_waits_only_for_the_linger_time() {
+    let (world, feed, sink) = (World::new(), Feed::new("file"), MockSink::new("loki"));
+    let logs = archive("logs", &sink).with_policy(Policy::new().with_linger(Duration::from_millis(200)));
+    let _router = run(world.router().with_source(feed.clone()).with_integration(logs)).await;
+    for (sent, pause) in [0, 0, 1, 0, 7, 0, 61, 0].into_iter().enumerate() {
+        wait(pause).await;
+        let _ack = feed.publish(world.line("single"), &sent.to_string());
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        assert_eq!(sink.accepted().len(), sent + 1);
+    }
+}
+
 /// Detectors then receive new lines at once, also with a slow integration.
 #[tokio::test(start_paused = true)]
 async fn lines_are_acknowledged_at_once_while_the_log_has_space() {

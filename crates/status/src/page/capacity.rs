@@ -9,10 +9,11 @@ use chrono::{NaiveDate, TimeDelta};
 use tidegate_detect::kinds::charts;
 use tidegate_event::internal::{Kind, Trace};
 use tidegate_event::{IssueEvent, Name, Reading, Resource, figure};
+use tidegate_health::internal::not_watched;
 use tidegate_router::{ClusterFigures, Course, CoverageLine, DailyPoint, DailyUsage, Readings, VolumeFigures};
 
 use self::bars::{Bar, Bars, month};
-use crate::api::clusters::{self, Details};
+use crate::api::clusters::Details;
 use crate::monitor::Monitor;
 
 /// A figure whose remedy is a larger instance.
@@ -47,7 +48,7 @@ struct Cluster<'a> {
 
 impl Capacity {
     pub(super) fn of_cluster(monitor: &Monitor, details: &Details) -> Option<Self> {
-        let cluster = Cluster::new(monitor, details)?;
+        let cluster = Cluster::new(monitor, details.cluster.name.as_ref()?, &details.figures, &details.not_watched);
         let writes = Bars::of_bytes("log writes per day".to_owned(), &cluster.figures.days, None, cluster.today);
         let charts = cluster.load_and_memory().into_iter().chain(cluster.disk());
         Some(Self { charts: charts.chain(writes.has_data().then_some(writes)).collect() })
@@ -57,8 +58,10 @@ impl Capacity {
     pub(super) async fn of_issue(monitor: &Monitor, issue: &IssueEvent) -> Option<Self> {
         Kind::of(&issue.key).filter(|kind| [LOAD.kind, MEMORY.kind].contains(&kind.name))?;
         let resource = issue.key.resource();
-        let details = clusters::find(monitor, Some(resource.cluster.clone()?)).await.ok()?;
-        let cluster = Cluster::new(monitor, &details)?;
+        let (name, snapshot) = (resource.cluster.as_ref()?, monitor.snapshot().await.ok()?);
+        let figures = monitor.handle.readings().figures(Some(name), monitor.now());
+        let not_watched = not_watched(&snapshot, Some(name));
+        let cluster = Cluster::new(monitor, name, &figures, &not_watched);
         cluster.member(resource.node.as_ref())?;
         let charts: Vec<_> = cluster.load_and_memory().into_iter().filter(Bars::has_data).collect();
         (!charts.is_empty()).then_some(Self { charts })
@@ -66,10 +69,9 @@ impl Capacity {
 }
 
 impl<'a> Cluster<'a> {
-    fn new(monitor: &'a Monitor, details: &'a Details) -> Option<Self> {
-        let (readings, Details { cluster, figures, not_watched, .. }) = (monitor.handle.readings(), details);
-        let members = readings.members(cluster.name.as_ref()?);
-        Some(Self { readings, members, figures, not_watched, today: monitor.now().date_naive() })
+    fn new(monitor: &'a Monitor, name: &Name, figures: &'a ClusterFigures, not_watched: &'a [CoverageLine]) -> Self {
+        let readings = monitor.handle.readings();
+        Self { readings, members: readings.members(name), figures, not_watched, today: monitor.now().date_naive() }
     }
 
     fn member(&self, node: Option<&Name>) -> Option<&Resource> {

@@ -26,10 +26,13 @@ impl Links {
         let command = self.command_for(to);
         for delivery in &mut batch {
             let Event::Issue(issue) = &*delivery.event else { continue };
+            // A link may be the reason for a rejection.
+            if issue.is_plain() {
+                continue;
+            }
             let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
             let command = command.filter(|_| !issue.is_closed() && will_escalate(issue));
-            // A link may be the reason for a rejection.
-            if issue.is_plain() || (guide.is_none() && command.is_none() && self.external_url.is_none()) {
+            if guide.is_none() && command.is_none() && self.external_url.is_none() {
                 continue;
             }
             let mut issue = IssueEvent::clone(issue);
