@@ -3,17 +3,22 @@
 use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
+use tidegate_base::Secret;
 use tidegate_router::{Mute, MuteMatcher};
-use tidegate_status::StatusPage;
+use tidegate_status::{Notifications, StatusPage};
 
 use super::integrations::Integrations;
 use super::site::{Site, now};
-use crate::client::request;
+use crate::client::{Response, request};
+
+const JSON: &str = "application/json";
 
 #[tokio::test]
 async fn description_matches_the_routes_and_the_responses() {
-    let site = Site::with(StatusPage::new().with_integrations(Integrations)).await;
+    let intake = Notifications::new().with_heartbeat("ops", async |_| true);
+    let page = StatusPage::new().with_integrations(Integrations);
+    let site = Site::with_server(page, |status| status.with_notifications(intake)).await;
     let letters = site.dead_letters().await;
     site.open_issue("a").await;
     let issues = site.json("/api/v1/issues").await;
@@ -21,9 +26,9 @@ async fn description_matches_the_routes_and_the_responses() {
     let paths = description["paths"].as_object().expect("paths");
 
     let unknown = site.get("/api/v1/unknown").await.body;
-    let valid = unknown
-        .split([' ', ',', '"'])
-        .filter(|word| ["/api/", "/integrate/", "/oauth/"].iter().any(|start| word.starts_with(start)));
+    let valid = unknown.split([' ', ',', '"']).filter(|word| word.starts_with('/') && *word != "/");
+    // The response lists only one path for heartbeats.
+    let valid = valid.chain(["/v1/heartbeats/{name}/fail"]);
     assert_eq!(valid.collect::<BTreeSet<_>>(), paths.keys().map(String::as_str).collect());
 
     let end = now() + TimeDelta::hours(1);
@@ -62,15 +67,52 @@ async fn description_matches_the_routes_and_the_responses() {
     }
 }
 
+#[tokio::test]
+async fn description_matches_the_responses_to_notifications() {
+    const TOKEN: &str = "0123456789abcdef";
+    let intake = Notifications::new().with_token(Secret::literal(TOKEN));
+    let site = Site::with_server(StatusPage::new(), |status| status.with_notifications(intake)).await;
+    let description = site.json("/api/v1/openapi.json").await;
+    let operation = &description["paths"]["/v1/notifications"]["post"];
+    let full = json!({
+        "id": 1, "revision": 2, "kind": "backup", "severity": "P1", "message": "Failed.", "at": "2020-01-01T00:00:00Z",
+        "resource": {"cluster": "orders", "node": "a", "part": "/data"},
+    });
+    compare(&description, &operation["requestBody"]["content"][JSON]["schema"], &full, "the request");
+
+    let line = "POST /v1/notifications";
+    for (code, token, content_type, body) in [
+        (202, TOKEN, JSON, &full),
+        (202, TOKEN, JSON, &json!([full])),
+        (400, TOKEN, JSON, &json!({})),
+        (401, "wrong", JSON, &full),
+        (409, TOKEN, JSON, &json!({"id": 1, "revision": 2, "kind": "deploy", "message": "Done."})),
+        (413, TOKEN, JSON, &json!("x".repeat(1 << 20))),
+        (415, TOKEN, "text/plain", &full),
+    ] {
+        let headers = format!("host: localhost\r\nauthorization: Bearer {token}\r\ncontent-type: {content_type}\r\n");
+        let response = request(site.address, line, &headers, &body.to_string()).await;
+        compare_response(&description, operation, &response, code, line);
+    }
+}
+
 /// Sends a request, and compares the response with its description.
 async fn check(site: &Site, description: &Value, method: &str, path: &str, operation: &Value, code: u16) {
     let line = format!("{} {path}", method.to_uppercase());
     let content = operation["requestBody"]["content"].as_object();
     let example = content.and_then(|content| content.values().next()).map(|content| &content["example"]);
     let body = example.map(|example| example.as_str().map_or_else(|| example.to_string(), str::to_owned));
-    let response = request(site.address, &line, "host: localhost\r\n", &body.unwrap_or_default()).await;
+    let content_type = content.and_then(|content| content.keys().next());
+    let content_type = content_type.map(|name| format!("content-type: {name}\r\n")).unwrap_or_default();
+    let headers = format!("host: localhost\r\n{content_type}");
+    let response = request(site.address, &line, &headers, &body.unwrap_or_default()).await;
+    compare_response(description, operation, &response, code, &line);
+}
+
+/// Compares a response with its description. The `code` 200 stands for the operation's success code.
+fn compare_response(description: &Value, operation: &Value, response: &Response, code: u16, line: &str) {
     let responses = &operation["responses"];
-    let success = [200, 201, 204].into_iter().find(|code| responses[code.to_string()].is_object());
+    let success = [200, 201, 202, 204].into_iter().find(|code| responses[code.to_string()].is_object());
     let code = if code == 200 { success.unwrap_or(code) } else { code };
     assert_eq!(response.code, code, "{line}: {response:?}");
     let described = responses.get(code.to_string()).or(responses.get("default"));
@@ -78,10 +120,11 @@ async fn check(site: &Site, description: &Value, method: &str, path: &str, opera
     if let Some(reference) = described["$ref"].as_str() {
         described = description.pointer(reference.trim_start_matches('#')).expect(reference);
     }
-    let content = described["content"].as_object().and_then(|content| content.values().next());
-    if let Some(schema) = content.map(|content| &content["schema"]) {
+    let content =
+        described["content"].as_object().and_then(|content| content.iter().find(|(name, _)| name.ends_with("json")));
+    if let Some(schema) = content.map(|(_, content)| &content["schema"]) {
         let body: Value = serde_json::from_str(&response.body).expect("JSON");
-        compare(description, schema, &body, &line);
+        compare(description, schema, &body, line);
     }
 }
 
