@@ -250,6 +250,7 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
     let statements =
         |policy: &str| serde_json::from_str::<serde_json::Value>(policy).expect("JSON")["Statement"].clone();
     let in_manual = crate::manual::blocks(include_str!("../../../docs/sinks/cloudwatch.md"), "json");
-    let expected: serde_json::Value = in_manual.map(|policy| statements(policy)[0].clone()).collect();
+    let policies = in_manual.filter(|block| block.contains("Statement"));
+    let expected: serde_json::Value = policies.map(|policy| statements(policy)[0].clone()).collect();
     assert_eq!(statements(&fs::read_to_string(site.path("tidegate-policy-2.json")).expect("written")), expected);
 }

@@ -18,11 +18,11 @@ async fn bodies<const N: usize>(title: &str, events: [Event; N]) -> [Value; N] {
     let url = format!("url = \"{}\"", server.url());
     let lines: Vec<&str> = recipe.lines().map(|line| if line.starts_with("url = ") { &url } else { line }).collect();
     let folder = tempfile::tempdir().expect("a folder");
-    for name in ["PUSHOVER_TOKEN", "PUSHOVER_USER"] {
-        std::fs::write(folder.path().join(name), name.to_lowercase()).expect("a file");
+    for name in ["pushover-token", "pushover-user"] {
+        std::fs::write(folder.path().join(name), name).expect("a file");
     }
     let path = folder.path().join("tidegate.toml");
-    std::fs::write(&path, lines.join("\n").replace("{ env = ", "{ file = ")).expect("a file");
+    std::fs::write(&path, lines.join("\n")).expect("a file");
     let plan = Config::read(&path).and_then(|config| config.build(&registry()));
     let plan = plan.unwrap_or_else(|errors| panic!("{errors}"));
     let sink = plan.integrations()[0].integration().sink();
@@ -52,8 +52,8 @@ async fn pushover_gets_its_keys_a_priority_and_texts_within_its_limits() {
     let [open, closed, notified] =
         bodies("Pushover", [long.into(), disk.close().into(), notification.clone().into()]).await;
     let expected = json!({
-        "token": "pushover_token",
-        "user": "pushover_user",
+        "token": "pushover-token",
+        "user": "pushover-user",
         "title": format!("CRITICAL: {}", "ü".repeat(230)),
         "message": "ü".repeat(1_024),
         "priority": 1,
