@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 use crate::OtlpSink;
 use crate::payload::Signal;
 use crate::plan::REQUEST_EVENTS;
+use crate::window::Window;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
@@ -93,6 +94,7 @@ impl OtlpConfig {
         Ok(OtlpSink {
             profile,
             requests: Semaphore::new(concurrency.unwrap_or(PARALLEL_REQUESTS).max(1).into()),
+            window: Window::new(self.timeout.unwrap_or(TIMEOUT)),
             endpoint,
             headers: self.headers.into_iter().map(header).collect::<Result<_, SettingError>>()?,
             login,

@@ -20,6 +20,7 @@ mod prometheus;
 mod protobuf;
 mod response;
 mod sink;
+mod window;
 
 pub use config::{OtlpConfig, registration};
 pub use sink::OtlpSink;

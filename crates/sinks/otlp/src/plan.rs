@@ -12,6 +12,7 @@ use indexmap::IndexMap;
 use tidegate_sink::Delivery;
 
 use crate::payload::{Signal, service_instance};
+use crate::window::SMALLEST_EVENT;
 
 /// The most events in a request.
 pub(crate) const REQUEST_EVENTS: usize = 2_000;
@@ -24,6 +25,8 @@ const REQUEST_BYTES: usize = REQUEST_EVENTS * EVENT_BYTES;
 pub(crate) struct Request {
     pub(crate) signal: Signal,
     pub(crate) items: Vec<usize>,
+    /// Its share of the window.
+    pub(crate) bytes: usize,
 }
 
 /// Requests that must be sent one after the other.
@@ -31,7 +34,7 @@ pub(crate) type Sequence = VecDeque<Request>;
 
 /// Returns the sequences of a batch. Resources share a request if they fit into it. `configured` are the resource attributes.
 pub(crate) fn sequences(batch: &[Delivery], configured: &BTreeMap<String, String>) -> Vec<Sequence> {
-    let sizes: Vec<usize> = batch.iter().map(|delivery| delivery.event.size_bytes().max(EVENT_BYTES)).collect();
+    let sizes: Vec<usize> = batch.iter().map(|delivery| delivery.event.size_bytes().max(SMALLEST_EVENT)).collect();
     let resources = resources(batch, configured).into_iter().map(|ranges| ranges.into_iter().flatten());
     pack(resources, &sizes).iter().map(|items| requests(batch, items, &sizes)).collect()
 }
@@ -41,7 +44,7 @@ fn pack(groups: impl Iterator<Item = impl Iterator<Item = usize> + Clone>, sizes
     let mut parts: Vec<Vec<usize>> = Vec::new();
     let mut room = 0;
     for items in groups {
-        let size: usize = items.clone().map(|item| sizes[item]).sum();
+        let size: usize = items.clone().map(|item| sizes[item].max(EVENT_BYTES)).sum();
         if let Some(part) = parts.last_mut().filter(|_| size <= room) {
             part.extend(items);
         } else {
@@ -68,7 +71,8 @@ fn requests(batch: &[Delivery], items: &[usize], sizes: &[usize]) -> Sequence {
     let mut requests = Sequence::new();
     for signal in Signal::ALL {
         let items = items.iter().copied().filter(|item| Signal::of(&batch[*item].event) == signal);
-        requests.extend(pack(items.map(iter::once), sizes).into_iter().map(|items| Request { signal, items }));
+        let request = |items: Vec<usize>| Request { signal, bytes: items.iter().map(|item| sizes[*item]).sum(), items };
+        requests.extend(pack(items.map(iter::once), sizes).into_iter().map(request));
     }
     requests
 }

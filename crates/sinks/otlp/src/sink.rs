@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::Write as _;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -21,6 +21,7 @@ use tokio::sync::Semaphore;
 use crate::payload::{Signal, encode};
 use crate::plan::{Request, Sequence, sequences};
 use crate::response::{PROTOBUF, Reply, no_response, unsupported};
+use crate::window::Window;
 
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
 /// accepted items as well.
@@ -37,6 +38,7 @@ pub struct OtlpSink {
     pub(crate) profile: Profile,
     /// Limits the requests of all calls together.
     pub(crate) requests: Semaphore,
+    pub(crate) window: Window,
     pub(crate) endpoint: String,
     pub(crate) headers: Vec<(HeaderName, Secret)>,
     pub(crate) login: Option<(String, Secret)>,
@@ -47,6 +49,17 @@ pub struct OtlpSink {
     pub(crate) partial: Mutex<PartialSuccesses>,
     /// One for each signal.
     pub(crate) paths: [Mutex<PathState>; 2],
+}
+
+/// The state that the requests of a call share.
+struct Progress {
+    /// The bytes that may be in flight.
+    window: u32,
+    /// The unused bytes of the window.
+    room: Semaphore,
+    accepted: AtomicUsize,
+    has_failed: AtomicBool,
+    deadline: DateTime<Utc>,
 }
 
 /// Whether the endpoint has the path of a signal.
@@ -121,33 +134,36 @@ impl OtlpSink {
         reply
     }
 
-    /// Sends requests in order, and returns their outcomes. It ends early if any request of the call `has_failed`.
+    /// Sends requests in order, and returns their outcomes. It ends early if any request of the call has failed.
     async fn send_sequence(
         &self,
         batch: &[Delivery],
         mut requests: Sequence,
-        has_failed: &AtomicBool,
-        deadline: DateTime<Utc>,
+        progress: &Progress,
     ) -> Vec<(Vec<usize>, Outcome)> {
-        let _permit = self.requests.acquire().await;
         let mut outcomes = Vec::new();
-        while let Some(Request { signal, mut items }) = requests.pop_front_if(|_| !has_failed.load(Ordering::Relaxed)) {
+        while let Some(Request { signal, mut items, bytes }) = requests.pop_front() {
+            let _room = progress.room.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX).min(progress.window)).await;
+            let _permit = self.requests.acquire().await;
+            if progress.has_failed.load(Ordering::Relaxed) || self.clock.steady_time() > progress.deadline {
+                break;
+            }
             let deliveries: Vec<&Delivery> = items.iter().map(|item| &batch[*item]).collect();
             let reply = self.send(signal, &deliveries).await;
             if matches!(reply, Reply::TooLarge(_)) && items.len() > 1 {
-                requests.push_front(Request { signal, items: items.split_off(items.len() / 2) });
-                requests.push_front(Request { signal, items });
+                requests.push_front(Request { signal, items: items.split_off(items.len() / 2), bytes: bytes / 2 });
+                requests.push_front(Request { signal, items, bytes: bytes / 2 });
                 continue;
             }
             let outcome = self.outcome(reply, items.len());
-            has_failed.fetch_or(matches!(outcome, Outcome::Failed(_)), Ordering::Relaxed);
+            if matches!(outcome, Outcome::Accepted(_)) {
+                progress.accepted.fetch_add(bytes, Ordering::Relaxed);
+            }
+            progress.has_failed.fetch_or(matches!(outcome, Outcome::Failed(_)), Ordering::Relaxed);
             // The lane sends the valid events of a rejected request again, and later ones must not overtake them.
             let is_repeated = !matches!(outcome, Outcome::Accepted(_)) && items.len() > 1;
             requests.retain(|later| !is_repeated || later.signal != signal);
             outcomes.push((items, outcome));
-            if self.clock.steady_time() > deadline {
-                break;
-            }
         }
         outcomes
     }
@@ -197,11 +213,19 @@ impl Sink for OtlpSink {
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let has_failed = AtomicBool::new(false);
-        let deadline = self.clock.steady_time() + CALL_TIME;
+        let (start, window) = (self.clock.steady_time(), self.window.bytes());
+        let progress = Progress {
+            window,
+            room: Semaphore::new(window as usize),
+            accepted: AtomicUsize::new(0),
+            has_failed: AtomicBool::new(false),
+            deadline: start + CALL_TIME,
+        };
         let sequences = sequences(batch, &self.resource_attributes).into_iter();
-        let sent = sequences.map(|requests| self.send_sequence(batch, requests, &has_failed, deadline));
+        let sent = sequences.map(|requests| self.send_sequence(batch, requests, &progress));
         let results = join_all(sent).await;
+        self.window
+            .record(progress.accepted.into_inner(), (self.clock.steady_time() - start).to_std().unwrap_or_default());
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
         for (items, outcome) in results.into_iter().flatten() {
             for item in items {

@@ -14,13 +14,13 @@ use tidegate_testkit::server::{Fault, Point, Server};
 use crate::mock::Collector;
 use crate::sink;
 
-/// Returns 3,000 samples for each of three nodes, in turns. Each node needs two requests.
-fn batch() -> Vec<Delivery> {
+/// Returns 3,000 samples for each node, in turns. Each node needs two requests.
+fn batch(nodes: i64) -> Vec<Delivery> {
     let sample = |number: i64| {
-        let node = Resource::new().with_cluster("orders").with_node(format!("n{}", number % 3));
+        let node = Resource::new().with_cluster("orders").with_node(format!("n{}", number % nodes));
         Sample::new("load", node, 1.0, "1", sample::at() + TimeDelta::seconds(number)).expect("finite")
     };
-    (0..9_000).map(sample).map(sample::delivery).collect()
+    (0..3_000 * nodes).map(sample).map(sample::delivery).collect()
 }
 
 /// Returns the timestamps that the server has stored for each resource.
@@ -40,7 +40,7 @@ fn stored(server: &Server) -> BTreeMap<Vec<u8>, Vec<u64>> {
 #[tokio::test]
 async fn each_node_has_one_request_in_flight() {
     let server = serve(&Collector::default()).await.with_fault(Fault::Hang(Point::Applied));
-    let (sink, batch) = (sink(&server.url()), batch());
+    let (sink, batch) = (sink(&server.url()), batch(3));
     tokio::select! {
         _ = sink.deliver(&batch) => panic!("the requests wait for each other"),
         () = server.wait_for(3) => {}
@@ -53,7 +53,7 @@ async fn each_series_keeps_its_order_if_one_request_is_slow_or_refused() {
     for fault in [Fault::Delay(Duration::from_millis(50)), Fault::status(400), Fault::status(413), Fault::status(503)] {
         let server = serve(&Collector::default()).await;
         server.script([fault.clone()]);
-        let (sink, mut batch) = (sink(&server.url()), batch());
+        let (sink, mut batch) = (sink(&server.url()), batch(3));
         assert!(sink.profile().has_strict_order());
         for _ in 0..2 {
             let mut outcomes = sink.deliver(&batch).await.expect("outcomes").into_iter();
@@ -70,7 +70,16 @@ async fn configured_concurrency_limits_the_requests_of_all_calls() {
     let server = serve(&Collector::default()).await.with_fault(Fault::Delay(delay));
     let config = crate::config(&server.url());
     let sink = tidegate_sink_otlp::registration().build_limited(config, Some(1)).expect("a sink");
-    let (batch, start) = (batch(), tokio::time::Instant::now());
+    let (batch, start) = (batch(3), tokio::time::Instant::now());
     futures::future::try_join_all(batch[..5].chunks(1).map(|one| sink.deliver(one))).await.expect("outcomes");
     assert!(start.elapsed() >= delay * 5, "{:?}", start.elapsed());
+}
+
+#[tokio::test]
+async fn endpoint_that_times_out_gets_no_more_than_three_requests_at_once() {
+    let server = serve(&Collector::default()).await.with_fault(Fault::Hang(Point::Applied));
+    let mut config = crate::config(&server.url());
+    config.timeout = Some(Duration::from_secs(1));
+    let outcomes = config.build_sink().expect("a sink").deliver(&batch(5)).await.expect("outcomes");
+    assert_eq!(outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count(), 6_000);
 }
