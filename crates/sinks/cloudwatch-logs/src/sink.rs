@@ -148,8 +148,9 @@ impl CloudWatchLogs {
                 Err(PutError::Failed(error)) => {
                     progress.failed.store(true, Ordering::Relaxed);
                     progress.stopped.fetch_or(!self.can_continue_after(&error), Ordering::Relaxed);
-                    let is_alone =
-                        self.failing().fail(&stream.name) && error.kind().backs_off() && error.retry_after().is_none();
+                    let is_alone = self.failing().fail(&stream.name, error.kind())
+                        && error.kind().backs_off()
+                        && error.retry_after().is_none();
                     let scoped = |error: SinkError| if is_alone { error.of_item() } else { error };
                     // If the lane delays the failed items, it must delay the later ones too, or they would overtake.
                     let later = if error.kind().backs_off() {

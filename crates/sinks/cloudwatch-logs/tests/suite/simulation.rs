@@ -253,3 +253,21 @@ async fn a_stream_that_fails_from_the_start_delays_no_other() {
         assert!(accepted() > before, "round {round}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn all_streams_take_turns_under_a_request_quota() {
+    let (began, mut requests) = (Instant::now(), BTreeMap::new());
+    let simulation = start(move |_, _| {
+        let second = began.elapsed().as_secs();
+        let count = requests.entry(second).and_modify(|count| *count += 1).or_insert(1);
+        if second > 5 && *count > 2 { Reply::Throttled(None) } else { Reply::Normal }
+    });
+    for second in 0..120 {
+        let lines =
+            (0..NODES).map(|number| LogRecord::new(node(number), format!("line {second}"), simulation.clock.now()));
+        simulation.handle.publish(lines).await.expect("published");
+        sleep(Duration::from_secs(1)).await;
+        let counts: Vec<_> = stored(&simulation.mock).values().map(Vec::len).collect();
+        assert!(counts.iter().all(|count| count + 20 > second), "second {second}: {counts:?}");
+    }
+}
