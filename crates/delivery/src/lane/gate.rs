@@ -313,6 +313,10 @@ impl Gate {
         }
         self.last_error = Some(error.clone());
         self.failed_at = Some(now);
+        if error.kind() == SinkErrorKind::Throttled {
+            // After a pause, the throttling is not brief: nothing has been delivered since the pause began.
+            self.failing_since = self.failing_since.or(self.shut.map(|shut| shut.since));
+        }
         if error.is_of_item() {
             // The service responds, and the credentials are valid. Other events need not wait.
             self.shut = None;

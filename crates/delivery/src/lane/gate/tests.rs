@@ -169,10 +169,7 @@ fn an_answer_that_is_not_about_the_key_ends_the_pause() {
     for kind in [Throttled, Unavailable] {
         let mut gate = paused(Unauthorized);
         fail(&mut gate, &failure(kind), at(60));
-        match kind {
-            Throttled => assert_eq!(gate.health(), Health::Working),
-            _ => assert!(matches!(gate.health(), Health::Failing { .. })),
-        }
+        assert!(matches!(gate.health(), Health::Failing { .. }), "{kind}");
         assert_eq!(gate.admission(at(62)), Admission::Open, "{kind}");
     }
     let mut gate = paused(Unauthorized);
