@@ -86,7 +86,7 @@ pub const ALERTS_REFUSED: &str = "alerts-refused";
 /// The kind of the issue for a detector that has panicked.
 pub const DETECTOR_FAILING: &str = "detector-failing";
 /// The kind of the issue that lists other issues, if many open at once.
-pub const ISSUE_DIGEST: &str = "issue-digest";
+pub const ISSUE_DIGEST: &str = tidegate_event::internal::Kind::DIGEST;
 /// The kind of the issue for an integration whose [listener](tidegate_sink::Listener) has no connection.
 pub const LISTENER_UNAVAILABLE: &str = "listener-unavailable";
 /// The kind of the issue for an integration that is unavailable, or drops logs or metrics.

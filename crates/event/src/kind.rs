@@ -97,7 +97,7 @@ const KINDS: &[Kind] = &[
     Kind::reserved("gc-pause", "Long garbage collection pauses on")
         .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
-    Kind::reserved("issue-digest", "List of further issues for"),
+    Kind::reserved(Kind::DIGEST, "List of further issues for"),
     Kind::reserved("license-expiry", "License expiry of")
         .sometimes(Critical)
         .needs(&[Need::Request(Request::License)])
@@ -249,6 +249,9 @@ pub struct Kind {
 
 /// The methods for the rows.
 impl Kind {
+    /// The name of the digest.
+    pub const DIGEST: &str = "issue-digest";
+
     const fn new(name: &'static str, title: &'static str) -> Self {
         Self {
             name,

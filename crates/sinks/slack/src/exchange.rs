@@ -12,7 +12,7 @@ use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt, SinkError, SinkErro
 
 use crate::channel::{self, Channel, Channels};
 use crate::pace::Counted;
-use crate::payload::{Layout, OTHER_RECIPIENTS, Tag, edited_message, message, moved_message, reply_text};
+use crate::payload::{Layout, Tag, edited_message, message, moved_message, new_location, reply_text};
 use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
@@ -94,7 +94,7 @@ impl Bot<'_> {
         let prior = MessageId::prior(delivery);
         match responses.first().map(|response| interpret(Method::Update, response, self.token, now)) {
             None if prior.is_known() => {
-                let request = self.leave(&prior, &delivery.event, OTHER_RECIPIENTS).harmless().build()?;
+                let request = self.leave(&prior, &delivery.event, new_location(&delivery.event)).harmless().build()?;
                 Ok(Step::send(Counted { method: Method::Update, further: false }.on(request)))
             }
             reply => after_move(reply),

@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value, json};
 use tidegate_chat::{Format, Message, Part, escape_html};
+use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Link, Origin, text};
 use uuid::Uuid;
 
@@ -99,8 +100,12 @@ pub(crate) fn moved_message(event: &Event, channel: &str) -> Map<String, Value> 
     Map::from_iter([("text".into(), text.into()), ("blocks".into(), json!([])), ("attachments".into(), json!([]))])
 }
 
-/// The end of "Moved to" if the router moves an alert. The members of a group can go to several channels.
-pub(crate) const OTHER_RECIPIENTS: &str = "other recipients";
+/// Returns the end of "Moved to" if the router moves an alert. The members of a group can go to several channels, and those of a
+/// digest can stay in this one.
+pub(crate) fn new_location(event: &Event) -> &'static str {
+    let is_digest = matches!(event, Event::Issue(issue) if **issue.key.kind() == *Kind::DIGEST);
+    if is_digest { "other alerts" } else { "other recipients" }
+}
 
 pub(crate) fn is_moved(event: &Event) -> bool {
     matches!(event, Event::Issue(issue) if issue.is_moved())

@@ -13,7 +13,7 @@ use crate::channel::as_channel_id;
 use crate::dialect::unsupported;
 use crate::exchange::{after_move, may_succeed_later, receipt, severity};
 use crate::pace::Counted;
-use crate::payload::{Layout, OTHER_RECIPIENTS, is_moved, message, moved_message};
+use crate::payload::{Layout, is_moved, message, moved_message, new_location};
 use crate::response::{Method, Reply, describe, interpret_webhook};
 use crate::{channel, mention};
 
@@ -46,7 +46,7 @@ pub(crate) fn step(
     let prior: WebhookReceipt = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
     if is_moved(&delivery.event) {
         if responses.is_empty() && delivery.prior.is_some() {
-            return leave(url, delivery, &prior.selected.unwrap_or_default(), Some(OTHER_RECIPIENTS));
+            return leave(url, delivery, &prior.selected.unwrap_or_default(), Some(new_location(&delivery.event)));
         }
         return after_move(responses.first().map(|response| interpret_webhook(response, url, now)));
     }
