@@ -148,7 +148,7 @@ impl Pipeline {
             }
             separate_ids(recipients, &paths, issue);
             let steps = steps(recipients, &paths, issue, now);
-            effects.changes.extend(rise.as_ref().and_then(|rise| self.chains.unmute(issue, rise)));
+            effects.changes.extend(rise.as_ref().and_then(|rise| self.chains.unmute(issue, rise, now)));
             if issue.is_closed() {
                 effects.changes.extend(self.chains.close(issue, longest_delay(recipients, &steps, issue)));
             } else {

@@ -27,6 +27,10 @@ impl Arrival {
     pub(super) fn start(&self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
         if self.is_muted { Some(now) } else { self.at }
     }
+
+    pub(super) fn unmute(&mut self, start: Option<DateTime<Utc>>) {
+        (self.is_muted, self.at) = (false, start.map(time::truncate));
+    }
 }
 
 /// Returns the arrivals for the present `paths`. `has_changed`: the issue is new or has another severity, which explains new

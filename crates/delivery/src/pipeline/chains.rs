@@ -249,12 +249,19 @@ impl Chains {
         if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
     }
 
-    /// Ends the mutes that an issue has risen out of, without restarting any timer.
-    pub(super) fn unmute(&mut self, issue: &IssueEvent, rise: &Rise) -> Option<Change> {
+    /// Ends the mutes that an issue has risen out of. Their first step loses no time, and the others keep their distance to it.
+    pub(super) fn unmute(&mut self, issue: &IssueEvent, rise: &Rise, now: DateTime<Utc>) -> Option<Change> {
+        let first = rise.unmuted.values().flatten().min().copied();
+        let start = first.and_then(|delay| now.checked_sub_signed(TimeDelta::from_std(delay).ok()?));
         (!rise.unmuted.is_empty() && self.all.contains_key(&issue.key)).then(|| {
             self.update(issue, |chain| {
-                chain.open.iter_mut().for_each(|open| open.is_held = false);
-                chain.arrivals.retain(|arrival| !rise.unmuted.contains(&arrival.recipient.integration));
+                // If nobody had the issue, the chain starts with its first message.
+                chain.open.iter_mut().for_each(|open| open.is_held &= first == Some(Duration::ZERO));
+                for arrival in &mut chain.arrivals {
+                    if let Some(delay) = rise.unmuted.get(&arrival.recipient.integration) {
+                        arrival.unmute(start.filter(|_| *delay > first));
+                    }
+                }
             })
         })
     }

@@ -67,6 +67,8 @@ pub(super) struct Limits {
     critical_interval: Duration,
     can_edit: bool,
     is_pager: bool,
+    /// Whether a new member leaves an unacknowledged incident open.
+    keeps_incident: bool,
 }
 
 /// The next delivery, and when it is due. That can be in the past.
@@ -88,6 +90,7 @@ impl Limits {
             critical_interval: configured.unwrap_or(update_interval.min(RISE_INTERVAL)),
             can_edit: profile.can_edit(),
             is_pager: profile.keeps() == Keeps::Alerts,
+            keeps_incident: profile.checks_acknowledgements(),
         }
     }
 }
@@ -168,8 +171,9 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
     let (purpose, interval) = match (urgency, limits.is_pager) {
         (Urgency::BelowCritical, _) => (Purpose::AnnounceMember, limits.update_interval),
         (_, false) => (Purpose::AnnounceMember, limits.critical_interval),
-        (Urgency::Returned, true) => (Purpose::RepeatMember, limits.update_interval),
-        (Urgency::Critical, true) => (Purpose::RaiseMember, limits.critical_interval),
+        (_, true) if limits.keeps_incident => (Purpose::RaiseMember, limits.critical_interval),
+        (Urgency::Returned, true) => (Purpose::RaiseMember, limits.update_interval),
+        (Urgency::Critical, true) => (Purpose::AddCritical, limits.critical_interval),
     };
     let mut at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
     if purpose != Purpose::AnnounceMember {

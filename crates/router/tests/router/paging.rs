@@ -5,7 +5,9 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, Event, IssueKey, Notice, Severity, time};
-use tidegate_router::{Health, InhibitRule, Integration, Mute, MuteMatcher, Policy, RouteSettings, RouterBuilder};
+use tidegate_router::{
+    Health, InhibitRule, Integration, Mute, MuteMatcher, Policy, RouteSettings, RouterBuilder, Selector,
+};
 use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::{Change, Space, StateStore};
 use tokio::time::Instant;
@@ -459,4 +461,77 @@ async fn replacing_an_acknowledged_incident_does_not_double_the_wait() {
     raise(&router, "e", Severity::Critical).await;
     wait(61).await;
     assert_eq!(pager.accepted().len(), before + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_does_not_double_after_rises_or_if_the_incident_stays_open() {
+    for has_rises in [true, false] {
+        let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
+        let (world, pager) = (World::new(), MockSink::with(profile.with_acknowledgement_checks(!has_rises)));
+        let settings = grouped().with_group_wait(Duration::from_secs(10));
+        let router = run(world.router().with_integration(with_settings("pager", &pager, settings))).await;
+        raise(&router, "a", Severity::Critical).await;
+        for node in ["b", "c", "d"].into_iter().filter(|_| has_rises) {
+            raise(&router, node, Severity::Warning).await;
+        }
+        for node in ["b", "c", "d", "e"] {
+            wait(70).await;
+            raise(&router, node, Severity::Critical).await;
+        }
+        assert_eq!(pager.accepted().len(), 5, "{has_rises}");
+    }
+}
+
+/// A warning becomes critical after 40 minutes. A later step has either quiet hours or `min_severity`.
+#[tokio::test(start_paused = true)]
+async fn rise_out_of_quiet_hours_delays_no_page_and_keeps_the_steps_apart() {
+    for (first, muted, expected) in [
+        (Keeps::Messages, &["first"][..], [40, 40]),
+        (Keeps::Alerts, &["first"], [50, 65]),
+        (Keeps::Messages, &["pager", "backup"], [40, 55]),
+        (Keeps::Messages, &["first", "pager", "backup"], [50, 65]),
+    ] {
+        let (world, start) = (World::new(), Instant::now());
+        let (first, pagers) = (MockSink::with(Profile::new("first").with_keeps(first)), [pager(), pager()]);
+        let mut builder = world.router().with_integration(integration("first", &first));
+        builder = builder.with_integration(integration("chat", &MockSink::new("chat")));
+        for (name, sink, minutes) in [("pager", &pagers[0], 10), ("backup", &pagers[1], 25)] {
+            let step = with_settings(name, sink, after(minutes));
+            let lowest = if muted.contains(&name) { Severity::Info } else { Severity::Critical };
+            let subscription = step.subscription().clone().with_min_severity(lowest);
+            builder = builder.with_integration(step.with_subscription(subscription));
+        }
+        let router = run(builder).await;
+        for name in muted {
+            let warnings =
+                MuteMatcher::new().with_labels(Selector::new(matchers("severity=warning"))).with_own_issues(true);
+            let mute =
+                Mute::new(*name, warnings.with_integration(*name), world.now(), world.now() + TimeDelta::hours(9));
+            router.handle.mute(mute).await.expect("saved");
+        }
+        raise(&router, "a", Severity::Warning).await;
+        skip(40 * 60).await;
+        raise(&router, "a", Severity::Critical).await;
+        for _ in 0..26 * 2 {
+            skip(30).await;
+        }
+        let pages = pagers.each_ref().map(|pager| timeline(pager, start).remove(0));
+        assert_eq!(pages, expected.map(|minute| format!("{minute} open")), "{muted:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn issues_that_leave_the_digest_do_not_push_a_new_one_into_it() {
+    let (world, pager) = (World::new(), pager());
+    let limited = integration("pager", &pager).with_policy(Policy::new().with_new_issues_per_minute(1));
+    let router = run(world.router().with_integration(limited)).await;
+    for node in ["a", "b", "c"] {
+        raise(&router, node, Severity::Warning).await;
+    }
+    wait(120).await;
+    for node in ["b", "c", "new"] {
+        raise(&router, node, Severity::Critical).await;
+    }
+    let singles: Vec<_> = pager.accepted().into_iter().filter(|line| line.starts_with("full")).collect();
+    assert_eq!(singles, ["full a open", "full b open", "full new open"]);
 }

@@ -45,7 +45,7 @@ pub(crate) struct Delivered {
     /// The time of the last accepted event that notified people of a higher severity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) raised_at: Option<DateTime<Utc>>,
-    /// The number of consecutive replacements of a pager's incident.
+    /// The number of consecutive replacements of a pager's incident for new members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replacements: Option<u8>,
     /// The note about a mute in the last accepted event.
@@ -150,9 +150,9 @@ impl Delivered {
         let follows = self.raised_at.is_some_and(|last| at <= later(last, interval.saturating_add(MARGIN)));
         self.replacements = match purpose {
             // An acknowledged incident has no escalation to interrupt.
-            Some(Purpose::RaiseMember) if self.acknowledgement.is_some() => None,
-            Some(Purpose::RaiseMember) => Some(self.replacements.filter(|_| follows).unwrap_or(0).saturating_add(1)),
-            Some(Purpose::RaiseSeverity | Purpose::RepeatMember) => None,
+            Some(Purpose::AddCritical) if self.acknowledgement.is_some() => None,
+            Some(Purpose::AddCritical) => Some(self.replacements.filter(|_| follows).unwrap_or(0).saturating_add(1)),
+            Some(Purpose::RaiseSeverity | Purpose::RaiseMember) => None,
             _ => return,
         };
         self.raised_at = Some(time::truncate(at));

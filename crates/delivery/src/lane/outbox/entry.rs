@@ -253,7 +253,7 @@ impl Entry {
                 let is_news = |plan: &Plan| {
                     matches!(
                         plan.purpose,
-                        Purpose::RaiseSeverity | Purpose::RaiseMember | Purpose::RepeatMember | Purpose::AnnounceMember
+                        Purpose::RaiseSeverity | Purpose::RaiseMember | Purpose::AddCritical | Purpose::AnnounceMember
                     )
                 };
                 waiting.plan.filter(is_news).or(Some(Plan::at_once(Purpose::Edit)))

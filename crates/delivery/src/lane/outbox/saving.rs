@@ -131,7 +131,7 @@ impl Entry {
             | Purpose::Escalate
             | Purpose::RaiseSeverity
             | Purpose::RaiseMember
-            | Purpose::RepeatMember
+            | Purpose::AddCritical
             | Purpose::AnnounceMember
             | Purpose::Remind => true,
             Purpose::ShowResponse | Purpose::Move => false,

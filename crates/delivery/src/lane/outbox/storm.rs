@@ -17,13 +17,17 @@ use crate::ISSUE_DIGEST;
 pub(super) struct Storm {
     /// When the new issues of the last minute were sent, each with its rank.
     sent: VecDeque<(DateTime<Utc>, usize)>,
+    /// The same for those that have left the digest. They take no place from an issue that nobody has seen.
+    promoted: VecDeque<(DateTime<Utc>, usize)>,
     /// The episodes in the digest.
     pub(super) digest: BTreeSet<EpisodeId>,
 }
 
 impl Storm {
     fn expire(&mut self, now: DateTime<Utc>) {
-        while self.sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
+        for sent in [&mut self.sent, &mut self.promoted] {
+            while sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
+        }
     }
 
     /// Returns the number of sent issues with at least this rank.
@@ -50,7 +54,10 @@ impl Outbox {
         // An issue in its `group_wait` does not count yet.
         let is_due = |entry: &Entry| !entry.is_held && entry.due(now) <= Some(now);
         let waiting = self.entries.iter().filter(|(_, entry)| is_new(entry) && is_due(entry) && entry.rank() >= least);
-        let room = self.policy.new_issues_per_minute.map(|limit| limit.saturating_sub(self.storm.count(least)));
+        let room = self
+            .policy
+            .new_issues_per_minute
+            .map(|limit| limit.saturating_sub(self.storm.count(least) + self.storm.promoted.len()));
         if room.is_some_and(|room| waiting.take(room).count() == room) {
             return false;
         }
@@ -64,7 +71,8 @@ impl Outbox {
     /// Counts a delivery if it is the first one of an issue.
     pub(super) fn count_new(&mut self, id: usize, now: DateTime<Utc>) {
         if self.policy.new_issues_per_minute.is_some() && is_new(&self.entries[id]) {
-            self.storm.sent.push_back((now, self.entries[id].rank()));
+            let sent = if was_in_digest(&self.entries[id]) { &mut self.storm.promoted } else { &mut self.storm.sent };
+            sent.push_back((now, self.entries[id].rank()));
         }
     }
 
@@ -72,7 +80,10 @@ impl Outbox {
     pub(super) fn limit_new(&mut self, now: DateTime<Utc>) {
         let Some(limit) = self.policy.new_issues_per_minute else { return };
         self.storm.expire(now);
-        let new = self.queue.due(now).filter(|turn| is_new(&self.entries[turn.entry]));
+        let new = self
+            .queue
+            .due(now)
+            .filter(|turn| is_new(&self.entries[turn.entry]) && !was_in_digest(&self.entries[turn.entry]));
         let is_beyond = |(earlier, turn): &(usize, &Turn)| earlier + self.storm.count(turn.rank) >= limit;
         let beyond: Vec<usize> =
             new.enumerate().skip_while(|new| !is_beyond(new)).map(|(_, turn)| turn.entry).collect();
@@ -93,4 +104,8 @@ fn is_new(entry: &Entry) -> bool {
     entry.issue().is_some_and(|issue| issue.origin() == Origin::Own && **issue.kind() != *ISSUE_DIGEST)
         && entry.has_new_issue()
         && entry.head().is_some_and(|(episode, _)| !episode.delivered.is_seen && episode.delivered.attempts == 0)
+}
+
+fn was_in_digest(entry: &Entry) -> bool {
+    entry.head().is_some_and(|(episode, _)| episode.delivered.was_in_digest)
 }
