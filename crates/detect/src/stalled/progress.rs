@@ -205,6 +205,7 @@ impl Progress {
             }
             Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
                 let before = &last.details;
+                let acknowledges = acknowledges && !has_kept_all_events(details, before);
                 has_finished |=
                     details.has_finished_since(before) || (acknowledges && details.checkpoint > before.checkpoint);
                 // A healthy group can keep its buffer full. Only its next checkpoint then shows progress.
@@ -279,6 +280,15 @@ impl Progress {
         // A slow consumer would have caused a checkpoint by now.
         self.deliveries >= 2.0 * MIN_CHECKPOINT && (timeouts / 2.0..=timeouts * 1.5).contains(&self.deliveries)
     }
+}
+
+/// Returns whether a live group still has each new event of its stream, unfinished or parked. Its deliveries were then repeats.
+fn has_kept_all_events(now: &GroupDetails, before: &GroupDetails) -> bool {
+    let sum = |details: &GroupDetails| details.unfinished().saturating_add(details.parked);
+    let events = now.last_event.zip(before.last_event).and_then(|(now, before)| now.checked_sub(before));
+    // The positions in `$all` do not count events.
+    let is_countable = now.is_live && before.is_live && !now.is_of_all;
+    is_countable && events.is_some_and(|events| events > 0 && sum(now) >= sum(before).saturating_add(events))
 }
 
 /// Returns whether all unfinished messages are in flight, and have not timed out.

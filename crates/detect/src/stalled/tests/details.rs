@@ -88,7 +88,38 @@ fn has_closed(findings: &[Finding]) -> bool {
 
 #[test]
 fn consumer_that_finishes_nothing_opens_after_ten_minutes() {
-    let cases: [(&str, Script, &str); 6] = [
+    let cases: [(&str, Script, &str); 8] = [
+        (
+            "it throws, and a checkpoint needs many messages",
+            |round| {
+                let (delivered, last_event) = (100 + round * 5, Some(110 + round * 3));
+                GroupDetails {
+                    in_flight: 10,
+                    buffered: round * 3,
+                    delivered,
+                    last_event,
+                    min_checkpoint: 1_000,
+                    ..LIVE
+                }
+            },
+            "does not acknowledge messages",
+        ),
+        (
+            "it hangs and reconnects, which adds deliveries",
+            |round| {
+                let (delivered, checkpoint, last_event) = (100 + round * 30, Some(100 + round), Some(110 + round * 3));
+                GroupDetails {
+                    in_flight: 10,
+                    buffered: round * 2,
+                    parked: round,
+                    delivered,
+                    checkpoint,
+                    last_event,
+                    ..LIVE
+                }
+            },
+            "repeats or parks them",
+        ),
         ("its handler throws", throwing, "does not acknowledge messages"),
         (
             "it throws at the only event",

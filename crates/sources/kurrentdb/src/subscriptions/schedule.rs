@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 
 use tidegate_detect::internal::{Checkpoints, Details, GroupDetails, SubscriptionReading};
 
-/// The most requests in a scrape, and the most for groups whose details were read a moment ago.
+/// The most requests in a scrape, and the most for groups whose details were read a moment ago. The groups that need them
+/// only for parked messages have the same number again, so that a failing service does not hide the skips of others.
 pub(super) const MOST_REQUESTS: usize = 64;
 const MOST_REPEATED: usize = 16;
 /// The scrapes without a checkpoint after which a group needs details.
@@ -42,18 +43,22 @@ pub(super) struct Schedule {
 enum Reason {
     /// It was exposed on the former leader.
     Reloaded,
-    /// It has unfinished or newly parked messages, and the next details show whether there is progress.
+    /// It has unfinished messages, and the next details show whether there is progress.
     Compare,
+    /// It has parked messages since the last details, and has no checkpoint that shows progress.
+    Parking,
     /// It has work, and no details since its last progress.
     Suspect,
     /// It is or was just exposed, or its parked messages were replayed.
     Watched,
     /// It seems idle, but has had no request yet.
     First,
-    /// It is busy, and has parked messages or becomes exposed if messages wait.
+    /// It is busy, and becomes exposed if messages wait.
     Routine,
     /// The metrics show no change, but they do not show everything.
     Refresh,
+    /// It is busy, and has parked messages.
+    Parked,
 }
 
 impl Schedule {
@@ -118,7 +123,7 @@ impl Schedule {
 
     /// Returns whether a request is still due that can show a stall.
     pub(super) fn may_hide_stall(&self) -> bool {
-        matches!(self.reason(), Some(Reason::Compare | Reason::Suspect))
+        matches!(self.reason(), Some(Reason::Compare | Reason::Parking | Reason::Suspect))
     }
 
     /// Returns whether a request is still due that can show a skip.
@@ -148,12 +153,12 @@ impl Schedule {
         } else if !self.is_outdated {
             (!details.is_drained()).then_some(Reason::Refresh)
         } else if self.stuck_for < PATIENCE {
-            self.has_parked.then_some(Reason::Routine)
+            self.has_parked.then_some(Reason::Parked)
         } else if details.is_drained() && self.has_work {
             Some(Reason::Suspect)
         } else if details.is_drained() {
             // A group that parks each message looks idle, and so does its recovery.
-            self.has_parked.then_some(Reason::Compare).or((details.parked > 0).then_some(Reason::Routine))
+            self.has_parked.then_some(Reason::Parking).or((details.parked > 0).then_some(Reason::Parked))
         } else {
             Some(if self.stuck_for < self.age { Reason::Suspect } else { Reason::Compare })
         }
@@ -169,11 +174,35 @@ fn can_be_exposed(details: &GroupDetails) -> bool {
 pub(super) fn select<'a, K>(groups: impl Iterator<Item = (K, &'a mut Schedule)>) -> Vec<(K, &'a mut Schedule)> {
     let mut due: Vec<_> = groups.filter_map(|(key, schedule)| Some((schedule.reason()?, key, schedule))).collect();
     due.sort_by_key(|(reason, _, schedule)| (*reason, Reverse(schedule.age)));
-    let mut repeated = 0;
+    let (mut repeated, mut parked) = (0, 0);
     due.retain(|(reason, ..)| {
-        let is_repeated = matches!(reason, Reason::Compare | Reason::Routine | Reason::Refresh);
-        repeated += usize::from(is_repeated);
-        !is_repeated || repeated <= MOST_REPEATED
+        let count = match reason {
+            Reason::Compare | Reason::Routine | Reason::Refresh => &mut repeated,
+            Reason::Parking | Reason::Parked => &mut parked,
+            Reason::Reloaded | Reason::Suspect | Reason::Watched | Reason::First => return true,
+        };
+        *count += 1;
+        *count <= MOST_REPEATED
     });
     due.into_iter().take(MOST_REQUESTS).map(|(_, key, schedule)| (key, schedule)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_that_park_leave_requests_for_one_that_can_skip() {
+        let group = |is_of_all: bool| Schedule {
+            details: Some(GroupDetails { is_live: true, is_of_all, ..GroupDetails::default() }),
+            is_outdated: true,
+            has_parked: !is_of_all,
+            age: INTERVAL,
+            stuck_for: PATIENCE,
+            ..Schedule::default()
+        };
+        let mut groups: Vec<_> = (0..=80).map(|number| group(number == 80)).collect();
+        let selected: Vec<_> = select(groups.iter_mut().enumerate()).into_iter().map(|(number, _)| number).collect();
+        assert_eq!(selected, Vec::from_iter((0..16).chain([80])));
+    }
 }
