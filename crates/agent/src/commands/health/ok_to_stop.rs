@@ -30,23 +30,12 @@ pub(super) async fn run(
 ) -> Result<String, Failure> {
     // The text before `@` may be a password.
     let node = node.rsplit('@').next().unwrap_or(node);
-    let started = Instant::now();
     let quiet = QUIET.max(cluster.metrics_interval().unwrap_or_default().saturating_mul(2));
-    let mut refused_at = None;
-    let mut check = loop {
-        let mut check = check_once(cluster, node, state_dir, args).await;
-        if check.can_skip_messages {
-            refused_at = Some(Instant::now());
-        } else if refused_at.is_some_and(|at| at.elapsed() < quiet) {
-            check.reasons.push(format!("A subscription had waiting messages less than {} s ago.", quiet.as_secs()));
-        }
-        let remaining = args.wait.unwrap_or_default().saturating_sub(started.elapsed());
-        if check.is_ok() || check.is_final || remaining.is_zero() {
-            break check;
-        }
-        screen.print(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
-        sleep(remaining.min(if check.can_skip_messages { PAUSE_FOR_CONSUMERS } else { PAUSE })).await;
-    };
+    let once = || check_once(cluster, node, state_dir, args);
+    let mut check = repeat(once, args.wait.unwrap_or_default(), quiet, |line| {
+        screen.print(line);
+    })
+    .await;
     if check.can_skip_messages {
         check.notes.push(format!(
             "Let the consumers finish these messages, and then wait {} s. Or pass --ignore-subscriptions to accept the risk.",
@@ -63,6 +52,33 @@ pub(super) async fn run(
     };
     print(&super::for_arguments(text + "\n", args))?;
     if check.is_ok() { Ok(String::new()) } else { Err(Failure::Reported) }
+}
+
+/// Repeats a check until it succeeds or `wait` has passed. After a backlog, the checks must find none for the time `quiet`.
+async fn repeat<F: Future<Output = StopCheck>>(
+    once: impl Fn() -> F,
+    wait: Duration,
+    quiet: Duration,
+    report: impl Fn(String),
+) -> StopCheck {
+    let started = Instant::now();
+    let (mut had_backlog, mut drained_at) = (false, None);
+    loop {
+        let mut check = once().await;
+        if check.can_skip_messages {
+            (had_backlog, drained_at) = (true, None);
+        } else if had_backlog && drained_at.get_or_insert_with(Instant::now).elapsed() < quiet {
+            check
+                .reasons
+                .push(format!("The subscriptions must stay without waiting messages for {} s.", quiet.as_secs()));
+        }
+        let remaining = wait.saturating_sub(started.elapsed());
+        if check.is_ok() || check.is_final || remaining.is_zero() {
+            return check;
+        }
+        report(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
+        sleep(remaining.min(if check.can_skip_messages { PAUSE_FOR_CONSUMERS } else { PAUSE })).await;
+    }
 }
 
 async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>, args: &HealthArgs) -> StopCheck {
@@ -90,4 +106,24 @@ fn describe(node: &str, check: &StopCheck) -> String {
     };
     let lines = std::iter::once(&verdict).chain(&check.reasons).chain(&check.notes);
     lines.map(|line| escape(line)).collect::<Vec<_>>().join("\n  ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn quiet_time_starts_when_the_backlog_has_gone() {
+        for (backlog_for, expected) in [(0, 0), (14, 45), (29, 60)] {
+            let start = Instant::now();
+            let once = || async {
+                let mut check = StopCheck::default();
+                check.can_skip_messages = start.elapsed().as_secs() < backlog_for;
+                check.reasons.extend(check.can_skip_messages.then(String::new));
+                check
+            };
+            assert!(repeat(once, Duration::from_mins(5), QUIET, drop).await.is_ok());
+            assert_eq!(start.elapsed().as_secs(), expected);
+        }
+    }
 }
