@@ -18,6 +18,7 @@ pub struct Inputs {
     markers: BTreeSet<&'static str>,
     has_logs: bool,
     is_passive: bool,
+    has_fallback: bool,
 }
 
 /// Returns the names that were added with `with_marker`.
@@ -28,7 +29,7 @@ pub fn markers(inputs: &Inputs) -> impl Iterator<Item = &'static str> {
 impl Inputs {
     /// Selects all samples and log records.
     pub fn all() -> Self {
-        Self { metrics: None, markers: BTreeSet::new(), has_logs: true, is_passive: false }
+        Self { metrics: None, markers: BTreeSet::new(), has_logs: true, is_passive: false, has_fallback: true }
     }
 
     /// Receives all log records, and the samples that others select, without requesting any.
@@ -47,7 +48,13 @@ impl Inputs {
 
     /// Selects no samples and no log records.
     pub fn none() -> Self {
-        Self { metrics: Some(BTreeSet::new()), markers: BTreeSet::new(), has_logs: false, is_passive: false }
+        Self {
+            metrics: Some(BTreeSet::new()),
+            markers: BTreeSet::new(),
+            has_logs: false,
+            is_passive: false,
+            has_fallback: true,
+        }
     }
 
     /// Adds the samples with exactly these names.
@@ -65,6 +72,17 @@ impl Inputs {
         self
     }
 
+    /// Sets whether a server's figures replace the missing samples of a host source. Default: yes.
+    #[doc(hidden)]
+    pub fn with_fallback(self, has_fallback: bool) -> Self {
+        Self { has_fallback, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn has_fallback(&self) -> bool {
+        self.has_fallback
+    }
+
     /// Adds the inputs of another detector.
     pub fn union(self, other: Self) -> Self {
         let metrics = self.metrics.zip(other.metrics).map(|(own, others)| own.into_iter().chain(others).collect());
@@ -73,6 +91,7 @@ impl Inputs {
             markers: &self.markers | &other.markers,
             has_logs: self.has_logs || other.has_logs,
             is_passive: self.is_passive || other.is_passive,
+            has_fallback: self.has_fallback || other.has_fallback,
         }
     }
 

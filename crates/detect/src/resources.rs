@@ -74,6 +74,8 @@ pub(crate) struct Tracked<T> {
     last: Option<i64>,
     pause: Pause,
     pub(crate) cadence: Cadence,
+    /// Whether a list has had it, and no other source has measured it after its removal from that list.
+    was_listed: bool,
     /// When the last measurement was received, by the clock of the ticks.
     received_at: i64,
     /// Boxed, because there are many resources and few have a problem.
@@ -319,6 +321,7 @@ impl<T: State> Tracked<T> {
         }
         self.last = Some(times.at);
         self.received_at = times.received_at;
+        self.was_listed &= self.problem().unlisted.is_none();
         self.clear_unlisted();
         true
     }

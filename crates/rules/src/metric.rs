@@ -190,7 +190,10 @@ impl Detector for MetricRule {
     }
 
     fn inputs(&self) -> Inputs {
-        Inputs::none().with_metrics(self.settings.query.metrics().cloned()).with_marker(SERIES_ENDED)
+        Inputs::none()
+            .with_metrics(self.settings.query.metrics().cloned())
+            .with_marker(SERIES_ENDED)
+            .with_fallback(!self.settings.is_absent())
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

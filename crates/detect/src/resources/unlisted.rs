@@ -32,10 +32,17 @@ impl<T: State> Resources<T> {
         let received_at = self.times(sample.at.timestamp_millis()).received_at;
         let owner = list.owner(sample);
         let is_entry = |other: &Resource| other.cluster == owner.cluster && other.node == owner.node && *other > owner;
-        for resource in self.tracker.select(&owner, |other, tracked| tracked.is_open() && is_entry(other)) {
+        let is_affected = |other: &Resource, tracked: &Tracked<T>| {
+            is_entry(other)
+                && (tracked.is_open() || (other.node.is_some() && tracked.was_listed != entries.includes(other)))
+        };
+        for resource in self.tracker.select(&owner, is_affected) {
             self.tracker.update(&resource, |tracked| {
                 if entries.includes(&resource) {
+                    tracked.was_listed = true;
                     tracked.clear_unlisted();
+                } else if !tracked.is_open() {
+                    tracked.was_listed = false;
                 } else if tracked.problem_mut().unlisted.replace(cause).is_none() {
                     tracked.received_at = received_at;
                 }
@@ -45,11 +52,13 @@ impl<T: State> Resources<T> {
 
     /// Restarts the wait of the unlisted subjects in `scope`, whose measurements cannot be read.
     ///
-    /// A host source does not list a volume that only the server measures, and the server exits when that is full.
+    /// A host source does not list a volume that only the server measures, and the server exits when that is full. A volume
+    /// that the host source has listed before is unmounted.
     pub(super) fn keep_unlisted(&mut self, scope: &Resource, why: &str, findings: &mut Vec<Finding>) {
         let now = self.now();
-        let is_affected =
-            |other: &Resource, tracked: &Tracked<T>| scope.covers(other) && tracked.problem().unlisted.is_some();
+        let is_affected = |other: &Resource, tracked: &Tracked<T>| {
+            scope.covers(other) && !tracked.was_listed && tracked.problem().unlisted.is_some()
+        };
         for resource in self.tracker.select(scope, is_affected) {
             self.tracker.update(&resource, |tracked| {
                 tracked.received_at = now.unwrap_or(tracked.received_at);

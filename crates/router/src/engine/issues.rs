@@ -498,25 +498,40 @@ impl Issues {
 
     /// Shows a signal and its ratios to the detectors.
     fn observe(&mut self, signal: &Signal, ratios: &mut Vec<Sample>, effects: &mut Effects) {
+        self.observe_in(signal, |_| true, ratios, effects);
+    }
+
+    /// Shows a signal and its ratios to the detectors that `is_reader` selects.
+    fn observe_in(
+        &mut self,
+        signal: &Signal,
+        is_reader: impl Fn(&dyn Detector) -> bool,
+        ratios: &mut Vec<Sample>,
+        effects: &mut Effects,
+    ) {
         self.readings.observe(signal);
         if let Signal::Event(Event::Metric(sample)) = signal {
             self.ledger.observe(sample);
         }
-        self.call_detectors(Some(signal), |detector, findings| detector.observe(signal, findings));
+        self.call_detectors(Some(signal), |detector, findings| {
+            if is_reader(detector) {
+                detector.observe(signal, findings);
+            }
+        });
         self.apply_findings(effects);
         self.ratios.observe(signal, ratios);
         for ratio in ratios {
             self.readings.add(ratio);
-            self.observe_derived(ratio.clone());
+            self.observe_derived(ratio.clone(), &is_reader);
             self.apply_findings(effects);
         }
     }
 
     /// Shows a sample of the router to the detectors that name it. One that reads all samples expects those of the sources.
-    fn observe_derived(&mut self, sample: Sample) {
+    fn observe_derived(&mut self, sample: Sample, is_reader: impl Fn(&dyn Detector) -> bool) {
         let signal = Signal::from(sample);
         self.call_detectors(Some(&signal), |detector, findings| {
-            if detector.inputs().metrics().is_some() {
+            if detector.inputs().metrics().is_some() && is_reader(detector) {
                 detector.observe(&signal, findings);
             }
         });

@@ -243,12 +243,24 @@ async fn server_does_not_resolve_a_lack_of_inodes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn recommended_heap_limit_is_no_container() {
-    let mut node = Node::new(10.0, &[]).await;
-    node.server().memory = ServerMemory { is_limit_assumed: true, ..container(12.4, 12.8) };
-    assert_eq!(node.pass(2).await, NONE);
-    (node.is_host_up, node.server().memory.free) = (false, Some(0.2 * GIB));
-    assert_eq!(node.pass(2).await, ["+memory-usage"]);
+async fn configured_heap_limit_is_no_container() {
+    for (heap, restarts) in [(9.6, false), (9.6, true), (8.0, true), (16.0 * 0.55, false)] {
+        let mut node = Node::new(10.0, &[]).await;
+        node.server().memory = ServerMemory { is_limit_assumed: true, ..container(heap * 1.3, heap / 0.75) };
+        assert_eq!(node.pass(2).await, NONE, "{heap}");
+        node.is_host_up = false;
+        if restarts {
+            node = node.restart().await;
+        }
+        assert_eq!(node.pass(2).await, NONE, "{heap}");
+        node.server().memory.free = Some(0.2 * GIB);
+        assert_eq!(node.pass(2).await, ["+memory-usage"]);
+    }
+    for limit in [4.0, 12.0, 16.0 * 0.4] {
+        let mut node = Node::new(10.0, &[]).await;
+        node.server().memory = ServerMemory { is_limit_assumed: true, ..container(limit * 0.98, limit) };
+        assert_eq!(node.pass(1).await, ["+memory-usage container"], "{limit}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -286,4 +298,46 @@ async fn unlisted_volume_stays_open_while_the_server_omits_its_disk() {
     node.pass(3).await;
     node.server().volumes.clear();
     assert_eq!(node.pass(4).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn emptier_volume_of_the_same_path_and_size_resolves_nothing() {
+    let mut node = Node::new(30.0, &[("/data", Some(usage(92.0, 95.0)))]).await;
+    node.pass(3).await;
+    node.is_host_up = false;
+    assert_eq!(node.pass(3).await, ["+disk-usage /data"]);
+    assert_eq!(node.restart().await.pass(3).await, ["+disk-usage /data"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn resized_machine_is_not_judged_by_its_former_size() {
+    let mut node = Node::new(10.0, &[]).await;
+    node.pass(1).await;
+    let server = node.server.take();
+    node.is_host_up = false;
+    node.pass(2).await;
+    node.server = server;
+    (node.server().load[0], node.server().memory.free) = (Some(10.0), Some(1.5 * GIB));
+    assert_eq!(node.pass(2).await, NONE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unmounted_volume_closes_while_the_server_is_down() {
+    let mut node = Node::new(10.0, &[("/backup", Some(usage(19.5, 20.0)))]).await;
+    node.pass(3).await;
+    (node.server, node.host_volumes) = (None, Vec::new());
+    assert_eq!(node.pass(3).await, ["+disk-usage /backup", "-disk-usage /backup"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn server_resolves_a_memory_issue_only_if_it_has_shown_the_problem() {
+    for (free, expected) in [(3.5, &["+memory-usage"][..]), (0.4, &["+memory-usage", "-memory-usage"])] {
+        let mut node = Node::new(10.0, &[]).await;
+        (node.host_memory, node.server().memory.free) = (usage(11.7, 12.0), Some(free * GIB));
+        node.pass(1).await;
+        node.is_host_up = false;
+        node.pass(1).await;
+        node.server().memory.free = Some(3.5 * GIB);
+        assert_eq!(node.pass(7).await, expected);
+    }
 }

@@ -416,3 +416,8 @@ fn recovery_and_relapse_are_reported_at_once() {
     assert!(run.last().is_recovered());
     assert!(!run.values(&[500.0]).last().is_recovered());
 }
+
+#[test]
+fn a_rule_for_absent_series_receives_no_replacement_for_them() {
+    assert!(!absent().build().expect("valid").inputs().has_fallback());
+}

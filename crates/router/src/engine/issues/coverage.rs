@@ -54,7 +54,7 @@ impl Issues {
         let (samples, changes) = self.coverage.tick(now, |resource| self.ledger.is_retired(resource));
         changes.iter().for_each(log_losses);
         for sample in samples {
-            self.observe_derived(sample);
+            self.observe_derived(sample, |_| true);
         }
     }
 }

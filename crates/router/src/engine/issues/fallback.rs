@@ -6,6 +6,8 @@
 mod memory;
 mod volumes;
 
+use std::mem::replace;
+
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_detect::Ledger;
@@ -32,6 +34,7 @@ struct Node {
     /// The time of the first figures, until the host source has sent its first sample.
     waiting_since: Option<DateTime<Utc>>,
     figures: Freshness,
+    heap_limit: Option<f64>,
     load: Freshness,
     cores: Option<f64>,
     memory: Memory,
@@ -77,7 +80,7 @@ impl Issues {
         let Selection { signals, ended, .. } = selection;
         self.readings.set_database_volumes(&carrier.resource, volumes);
         for signal in signals {
-            self.observe(&signal, &mut Vec::new(), effects);
+            self.observe_in(&signal, |detector| detector.inputs().has_fallback(), &mut Vec::new(), effects);
         }
         for (issue, cause) in ended {
             self.forget_issues(std::slice::from_ref(&issue));
@@ -134,13 +137,21 @@ impl Fallback {
         }
         let node =
             self.0.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
+        let has_other_heap = replace(&mut node.heap_limit, figures.memory.heap_limit) != figures.memory.heap_limit;
+        let is_host_down =
+            node.waiting_since.is_none() && !node.load.is_current(now) && !node.memory.used.is_current(now);
+        if is_host_down && (has_other_heap || !node.figures.is_current(now)) {
+            // The machine may have returned with another size.
+            (node.waiting_since, node.cores, node.memory.total) = (Some(now), None, None);
+        }
         node.figures.renew(now);
         selection.has_host = node.waiting_since.is_none();
         selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < CURRENT);
         if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
             for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
-                if let Some(value) = value {
+                // Without cores, the detector would divide by those that it has last seen.
+                if let Some(value) = cores.and(value) {
                     selection.add(name, None, value, "1");
                 }
             }

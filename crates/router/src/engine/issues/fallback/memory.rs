@@ -9,24 +9,28 @@ pub(super) const TOTAL: &str = "system.memory.total";
 pub(super) const USED: &str = "system.memory.used";
 /// The share by which two totals of the same memory can differ.
 const TOLERANCE: f64 = 0.1;
+/// The share of the memory by which the server's usage can be below that of the host source, and still confirm it.
+const AGREEMENT: f64 = 0.02;
 /// The share of a machine's memory that Kurrent recommends as the heap limit.
 const RECOMMENDED_HEAP: std::ops::Range<f64> = 0.595..0.605;
+/// The bytes to which the kernel rounds a limit.
+const PAGE: f64 = 4096.0;
 
 /// The memory as the host source measures it.
 #[derive(Default)]
 pub(super) struct Memory {
     pub(super) total: Option<f64>,
     pub(super) used: Freshness,
+    /// Whether the server's figures have replaced it since its last measurement.
+    is_replaced: bool,
 }
 
 impl Memory {
-    pub(super) fn select(&self, server: &ServerMemory, selection: &mut Selection<'_>) {
+    pub(super) fn select(&mut self, server: &ServerMemory, selection: &mut Selection<'_>) {
         let total = self.total.or_else(|| evidence(selection.issue(KIND, None)?, TOTAL));
         let differs = |size: f64| total.is_some_and(|total| (size - total).abs() > total * TOLERANCE);
-        // To the server, that heap limit looks like a container with 80 % of the machine.
-        let has_usual_heap =
-            server.heap_limit.zip(total).is_some_and(|(heap, total)| RECOMMENDED_HEAP.contains(&(heap / total)));
-        let is_limited = server.is_limited && !(server.is_limit_assumed && has_usual_heap);
+        let is_heap_only = server.is_limit_assumed && has_own_heap_limit(server, total);
+        let is_limited = server.is_limited && !is_heap_only;
         let is_alone = total.is_none() && !selection.is_waiting && !server.is_limit_assumed;
         let is_container = is_limited && server.process.is_some_and(|process| is_alone || differs(process.size));
         let is_larger = !server.is_limited && server.heap_limit > total && server.heap_limit.is_some_and(differs);
@@ -44,12 +48,37 @@ impl Memory {
             }
         }
         if selection.is_waiting || is_larger || self.used.is_current(selection.now) {
+            self.is_replaced = false;
             return;
         }
         // The host source's total is more reliable than a configured one, and newer servers report none.
-        let machine = total.zip(server.free).map(|(size, free)| Usage { used: size - free, size });
+        let size = total.or(server.process.filter(|_| server.is_limited && is_heap_only).map(|process| process.size));
+        let machine = size.zip(server.free).map(|(size, free)| Usage { used: size - free, size });
         let machine = machine.filter(|usage| usage.used >= 0.0 && (has_part || !is_limited));
-        add(selection, None, machine.or(server.usage.filter(|_| !has_part)));
+        let own = server.usage.filter(|_| !has_part && is_limited == server.is_limited);
+        let Some(usage) = machine.or(own) else { return };
+        // The host source may have measured other memory, such as a container's. Figures that never showed its problem must not
+        // resolve the issue.
+        let reported =
+            selection.issue(KIND, None).and_then(|issue| Some(evidence(issue, USED)? / evidence(issue, TOTAL)?));
+        self.is_replaced |= reported.is_none_or(|share| usage.used / usage.size >= share - AGREEMENT);
+        add(selection, None, self.is_replaced.then_some(usage));
+    }
+}
+
+/// Returns whether the heap limit was configured, and is not derived from a container's limit. The server reports both alike.
+///
+/// People choose round numbers, so the round one of the two limits is the configured one. In doubt, it is the container's.
+fn has_own_heap_limit(server: &ServerMemory, total: Option<f64>) -> bool {
+    let Some((heap, container)) = server.heap_limit.zip(server.process) else { return false };
+    let is_multiple = |bytes: f64, unit: f64| (bytes - (bytes / unit).round() * unit).abs() <= PAGE;
+    let units = [Some(1e6), Some(1024.0 * 1024.0), total.map(|total| total / 100.0)];
+    let is_round = |bytes| units.into_iter().flatten().any(|unit| is_multiple(bytes, unit));
+    // A smaller total is the limit of the host source itself.
+    match total.filter(|total| *total >= heap) {
+        Some(total) => RECOMMENDED_HEAP.contains(&(heap / total)) || (is_round(heap) && !is_round(container.size)),
+        // Any heap limit can be a percentage of the unknown total.
+        None => !is_round(container.size),
     }
 }
 

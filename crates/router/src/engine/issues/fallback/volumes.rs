@@ -15,6 +15,8 @@ pub(super) const USED: &str = "system.filesystem.used";
 const KINDS: [&str; 2] = ["disk-usage", DiskFullSoon::KIND];
 /// The mismatches in a row that end a pair. The two sources measure at different times.
 const MISMATCHES: u8 = 3;
+/// The share of its size by which the free space of one volume can differ between the two sources.
+const MAX_DISTANCE: f64 = 0.05;
 
 #[derive(Default)]
 pub(super) struct Volumes {
@@ -161,7 +163,7 @@ fn find_twin<'a>(
         // Two volumes of one size have almost the same free space while they are almost empty.
         let tolerance = (own.size * 0.02).min(other.used * 0.1);
         let agreements = [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
-        agreements.into_iter().filter(|agrees| *agrees).count() >= 2
+        agreements.into_iter().filter(|agrees| *agrees).count() >= 2 && distance(other) <= own.size * MAX_DISTANCE
     };
     others
         .filter(is_twin)
