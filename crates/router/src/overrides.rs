@@ -146,7 +146,7 @@ impl Detector for Overrides {
     }
 
     fn inputs(&self) -> Inputs {
-        self.enabled().map(|(_, detector)| detector.inputs()).fold(Inputs::none(), Inputs::union)
+        self.enabled().map(|(_, detector)| detector.inputs()).fold(Inputs::none().with_fallback(false), Inputs::union)
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

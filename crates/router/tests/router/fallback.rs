@@ -310,15 +310,27 @@ async fn emptier_volume_of_the_same_path_and_size_resolves_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn resized_machine_is_not_judged_by_its_former_size() {
-    let mut node = Node::new(10.0, &[]).await;
-    node.pass(1).await;
-    let server = node.server.take();
-    node.is_host_up = false;
-    node.pass(2).await;
-    node.server = server;
-    (node.server().load[0], node.server().memory.free) = (Some(10.0), Some(1.5 * GIB));
-    assert_eq!(node.pass(2).await, NONE);
+async fn only_a_machine_of_the_same_size_is_judged_by_its_former_figures() {
+    for (heap, expected) in [(8.0, &[][..]), (16.0, &["+core-load", "+memory-usage"])] {
+        let mut node = Node::new(10.0, &[]).await;
+        node.server().memory.heap_limit = Some(16.0 * GIB);
+        node.pass(1).await;
+        let server = node.server.take();
+        node.is_host_up = false;
+        node.pass(2).await;
+        node.server = server;
+        node.server().memory.heap_limit = Some(heap * GIB);
+        (node.server().load[0], node.server().memory.free) = (Some(10.0), Some(1.5 * GIB));
+        assert_eq!(node.pass(2).await, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn volume_that_fills_during_a_restart_keeps_the_issue_of_a_dead_host_source() {
+    let mut node = Node::new(85.0, &[("/data", Some(usage(80.0, 95.0)))]).await;
+    node.pass(3).await;
+    (node.is_host_up, node.server().volumes[0].1) = (false, usage(97.0, 100.0));
+    assert_eq!(node.restart().await.pass(4).await, ["+disk-usage /data"]);
 }
 
 #[tokio::test(start_paused = true)]

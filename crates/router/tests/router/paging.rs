@@ -515,8 +515,8 @@ async fn rise_out_of_quiet_hours_delays_no_page_and_keeps_the_steps_apart() {
         for _ in 0..26 * 2 {
             skip(30).await;
         }
-        let pages = pagers.each_ref().map(|pager| timeline(pager, start).remove(0));
-        assert_eq!(pages, expected.map(|minute| format!("{minute} open")), "{muted:?}");
+        let opened = pagers.each_ref().map(|pager| timeline(pager, start).remove(0));
+        assert_eq!(opened, expected.map(|minute| format!("{minute} open")), "{muted:?}");
     }
 }
 

@@ -6,8 +6,6 @@
 mod memory;
 mod volumes;
 
-use std::mem::replace;
-
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_detect::Ledger;
@@ -35,6 +33,8 @@ struct Node {
     waiting_since: Option<DateTime<Utc>>,
     figures: Freshness,
     heap_limit: Option<f64>,
+    /// Whether that limit has changed while the host source was down.
+    may_be_resized: bool,
     load: Freshness,
     cores: Option<f64>,
     memory: Memory,
@@ -137,12 +137,11 @@ impl Fallback {
         }
         let node =
             self.0.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
-        let has_other_heap = replace(&mut node.heap_limit, figures.memory.heap_limit) != figures.memory.heap_limit;
-        let is_host_down =
-            node.waiting_since.is_none() && !node.load.is_current(now) && !node.memory.used.is_current(now);
-        if is_host_down && (has_other_heap || !node.figures.is_current(now)) {
-            // The machine may have returned with another size.
-            (node.waiting_since, node.cores, node.memory.total) = (Some(now), None, None);
+        let heap = figures.memory.heap_limit;
+        let former_heap = heap.and_then(|heap| node.heap_limit.replace(heap));
+        if former_heap.is_some() && former_heap != heap && !node.memory.used.is_current(now) {
+            (node.may_be_resized, node.cores, node.memory.total) = (true, None, None);
+            node.waiting_since = Some(now);
         }
         node.figures.renew(now);
         selection.has_host = node.waiting_since.is_none();
@@ -150,8 +149,8 @@ impl Fallback {
         if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
             for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
-                // Without cores, the detector would divide by those that it has last seen.
-                if let Some(value) = cores.and(value) {
+                // Without cores, the detector would divide by those of the former machine.
+                if let Some(value) = value.filter(|_| cores.is_some() || !node.may_be_resized) {
                     selection.add(name, None, value, "1");
                 }
             }

@@ -158,7 +158,8 @@ impl Schedule {
             Some(Reason::Suspect)
         } else if details.is_drained() {
             // A group that parks each message looks idle, and so does its recovery.
-            self.has_parked.then_some(Reason::Parking).or((details.parked > 0).then_some(Reason::Parked))
+            let parking = if can_be_exposed(details) { Reason::Compare } else { Reason::Parking };
+            self.has_parked.then_some(parking).or((details.parked > 0).then_some(Reason::Parked))
         } else {
             Some(if self.stuck_for < self.age { Reason::Suspect } else { Reason::Compare })
         }
@@ -193,16 +194,16 @@ mod tests {
 
     #[test]
     fn groups_that_park_leave_requests_for_one_that_can_skip() {
-        let group = |is_of_all: bool| Schedule {
+        let group = |is_of_all: bool, has_parked| Schedule {
             details: Some(GroupDetails { is_live: true, is_of_all, ..GroupDetails::default() }),
             is_outdated: true,
-            has_parked: !is_of_all,
+            has_parked,
             age: INTERVAL,
             stuck_for: PATIENCE,
             ..Schedule::default()
         };
-        let mut groups: Vec<_> = (0..=80).map(|number| group(number == 80)).collect();
+        let mut groups: Vec<_> = (0..=81).map(|number| group(number >= 80, number != 80)).collect();
         let selected: Vec<_> = select(groups.iter_mut().enumerate()).into_iter().map(|(number, _)| number).collect();
-        assert_eq!(selected, Vec::from_iter((0..16).chain([80])));
+        assert_eq!(selected, [81].into_iter().chain(0..16).chain([80]).collect::<Vec<_>>());
     }
 }

@@ -104,7 +104,12 @@ impl ServerVolume {
             let usage = Usage { used: evidence(issue, USED)?, size: evidence(issue, SIZE)? };
             Some((issue.key.resource().part.as_ref()?, usage))
         });
-        match find_twin(path, usage, measured) {
+        // The volume may have filled since then. An emptier one may be another, and would resolve the issue.
+        match find_twin(
+            path,
+            usage,
+            measured.filter(|(_, other)| usage.free() - other.free() <= usage.size * MAX_DISTANCE),
+        ) {
             Some((name, other)) => Self { name: name.clone(), reserved: usage.size - other.size, ..Self::default() },
             None => Self::default(),
         }
@@ -113,7 +118,8 @@ impl ServerVolume {
     /// Compares it with the new measurements of the host source.
     fn pair(&mut self, path: &Name, usage: Usage, host: &BTreeMap<Name, HostVolume>) {
         let measured = || host.iter().filter(|(_, volume)| volume.is_new).map(|(name, volume)| (name, volume.usage));
-        if let Some((name, other)) = find_twin(path, usage, measured()) {
+        let near = measured().filter(|(_, other)| (usage.free() - other.free()).abs() <= usage.size * MAX_DISTANCE);
+        if let Some((name, other)) = find_twin(path, usage, near) {
             (self.twin, self.mismatches, self.reserved) = (Some(name.clone()), 0, usage.size - other.size);
         } else if measured().any(|(name, _)| self.twin.as_ref() == Some(name)) {
             self.mismatches += 1;
@@ -163,7 +169,7 @@ fn find_twin<'a>(
         // Two volumes of one size have almost the same free space while they are almost empty.
         let tolerance = (own.size * 0.02).min(other.used * 0.1);
         let agreements = [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
-        agreements.into_iter().filter(|agrees| *agrees).count() >= 2 && distance(other) <= own.size * MAX_DISTANCE
+        agreements.into_iter().filter(|agrees| *agrees).count() >= 2
     };
     others
         .filter(is_twin)
