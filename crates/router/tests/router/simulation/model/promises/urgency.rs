@@ -73,7 +73,7 @@ pub(super) fn critical_issue_leaves_the_digest(run: &Run<'_>) -> Vec<Case> {
 
 /// Runs the schedule with a mute of warnings, and with `min_severity`. An issue that rises must arrive in the same rounds.
 ///
-/// There are two differences: a muted chat delays no step, and muted steps keep their distance.
+/// There are two differences: a muted chat restarts no timer, so the issue can arrive sooner, and muted steps keep their distance.
 pub(super) fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
     let severity = |id, at: Moment| run.issue(id, at).map(|open| open.severity);
     // The two treat an issue differently after it has fallen or closed.
@@ -110,7 +110,7 @@ pub(super) fn mute_of_warnings_delays_nothing(run: &Run<'_>) -> Vec<Case> {
                 traces.each_ref().map(|trace| trace.requests.iter().find(is_page).map(|it| it.moment / 2));
             let [muted, filtered] = [muted, filtered].map(|round| round.unwrap_or(usize::MAX));
             let is_kept = match (schedule.quiet_destinations, destination) {
-                (0b001, 1..) if schedule.destinations[0].service != Service::Pager => muted <= filtered,
+                (0b001, _) if schedule.destinations[0].service != Service::Pager => muted <= filtered,
                 (0b110, 2) => muted >= filtered,
                 _ => muted == filtered,
             };
