@@ -206,6 +206,7 @@ impl Stalled {
             None | Some(StallChange::Same) => return,
             Some(StallChange::Met(mut stall)) => {
                 incident = stall.incident.take();
+                self.services.check_start(&resource, stall.since);
                 Condition::Met(self.details(&resource, stall, sample))
             }
             Some(StallChange::Settling(cause)) => {
@@ -336,7 +337,7 @@ impl Detector for Stalled {
         for (resource, consumer) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
             // The restored times leave out the pause.
             let since = consumer.subscription.progress.busy_since();
-            self.services.restore(resource, since.map(|since| since - to_ms(pause)));
+            self.services.restore(resource, since.map(|since| since - to_ms(pause)), consumer.restored_activity());
         }
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.restore_progress(of_subsystem, pause);

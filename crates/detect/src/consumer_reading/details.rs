@@ -123,6 +123,11 @@ impl GroupDetails {
         self.waiting().saturating_add(self.in_flight)
     }
 
+    /// Returns the unfinished and the parked messages.
+    pub(crate) fn unacknowledged(&self) -> u64 {
+        self.unfinished().saturating_add(self.parked)
+    }
+
     /// Returns the unfinished messages that are not in flight.
     pub(crate) fn waiting(&self) -> u64 {
         self.buffered.saturating_add(self.retries)
@@ -179,7 +184,15 @@ impl GroupDetails {
 
     /// Returns whether the buffers show that a message was acknowledged. Parking one is no progress.
     pub(crate) fn has_finished_since(&self, earlier: &Self) -> bool {
-        let [now, before] = [self, earlier].map(|details| details.unfinished().saturating_add(details.parked));
+        let [now, before] = [self, earlier].map(Self::unacknowledged);
         now < before || (now == before && self.is_live && self.last_event > earlier.last_event)
+    }
+
+    /// Returns whether a live group still has each new event of its stream. Its deliveries were then repeats.
+    pub(crate) fn has_kept_all_events_since(&self, earlier: &Self) -> bool {
+        let events = self.last_event.zip(earlier.last_event).map_or(0, |(now, before)| now.saturating_sub(before));
+        // The positions in `$all` do not count events.
+        let is_countable = self.is_live && earlier.is_live && !self.is_of_all;
+        is_countable && events > 0 && self.unacknowledged() >= earlier.unacknowledged().saturating_add(events)
     }
 }

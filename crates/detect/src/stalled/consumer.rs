@@ -112,6 +112,15 @@ impl State for Consumer {
 }
 
 impl Consumer {
+    /// Returns the activity of a subscription that had stopped before a restart.
+    pub(super) fn restored_activity(&self) -> Activity {
+        if self.subscription.progress.is_inconclusive(self.round.at) {
+            Activity::Inconclusive
+        } else {
+            Activity::Stopped
+        }
+    }
+
     /// Adds a sample. One of an earlier round is ignored.
     pub(super) fn add(&mut self, sample: &Sample) {
         if self.has_round && self.round.at == sample.at.timestamp_millis() {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::round::SubscriptionRound;
-use crate::consumer_reading::{GroupDetails, SubscriptionReading, explained_by_parking};
+use crate::consumer_reading::{GroupDetails, MIN_CHECKPOINT, SubscriptionReading, explained_by_parking};
 
 /// The messages that a group has parked since its last progress.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -13,8 +13,8 @@ pub(super) struct Parking {
     pub(super) first: Option<Counts>,
     /// When the first and the last message were parked, in milliseconds.
     pub(super) times: Option<[i64; 2]>,
-    /// The parked count when the group last had unfinished messages. It outlasts missing data.
-    pub(super) count_with_work: Option<f64>,
+    /// The least number of unfinished and parked messages when the group last had work. It outlasts missing data and reloads.
+    pub(super) unacknowledged: Option<f64>,
 }
 
 /// The counts of a group at one moment, from its metrics or its details.
@@ -23,6 +23,9 @@ pub(super) struct Counts {
     pub(super) delivered: f64,
     pub(super) in_flight: f64,
     pub(super) parked: f64,
+    /// The checkpoint in a stream, minus the parked and the replayed messages. The positions in `$all` do not count events.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    passed: Option<f64>,
 }
 
 impl Parking {
@@ -34,8 +37,9 @@ impl Parking {
     /// Adds the metrics of a round.
     pub(super) fn add(&mut self, round: &SubscriptionRound) {
         if round.known.in_flight > Some(0.0) || round.known.has_abandoned_backlog() {
-            self.count_with_work = self.count_with_work.or(round.known.parked);
+            self.unacknowledged = self.unacknowledged.or(round.known.parked.map(|parked| parked + 1.0));
         }
+        self.unacknowledged.take_if(|_| round.change(|it| it.parked) < 0.0);
         // The details may have shown the same message a round earlier.
         if round.has_risen(|it| it.parked) && self.first.is_some_and(|first| round.current.parked > Some(first.parked))
         {
@@ -46,11 +50,21 @@ impl Parking {
 
 impl Counts {
     pub(super) fn of_metrics(reading: &SubscriptionReading) -> Option<Self> {
-        Some(Self { delivered: reading.delivered?, in_flight: reading.in_flight?, parked: reading.parked? })
+        let parked = reading.parked?;
+        let passed = reading.stream_checkpoint.map(|checkpoint| checkpoint - parked);
+        Some(Self { delivered: reading.delivered?, in_flight: reading.in_flight?, parked, passed })
     }
 
     pub(super) fn of_details(details: &GroupDetails) -> Self {
-        Self { delivered: details.delivered as f64, in_flight: details.in_flight as f64, parked: details.parked as f64 }
+        let (parked, checkpoint) = (details.parked as f64, details.checkpoint.filter(|_| !details.is_of_all));
+        let passed = checkpoint.map(|checkpoint| checkpoint as f64 - parked - details.retries as f64);
+        Self { delivered: details.delivered as f64, in_flight: details.in_flight as f64, parked, passed }
+    }
+
+    /// Returns whether parking explains the rise of the checkpoint. The first checkpoint can be a few finished messages behind.
+    pub(super) fn has_passed_only_parked_since(self, first: Self) -> bool {
+        self.parked > first.parked
+            && self.passed.zip(first.passed).is_some_and(|(now, before)| now - before < MIN_CHECKPOINT)
     }
 
     /// Returns the deliveries that have ended, in any way.

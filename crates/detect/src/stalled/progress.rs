@@ -62,6 +62,7 @@ pub(super) struct Step {
 
 impl Progress {
     pub(super) fn reset(&mut self) {
+        self.record_work();
         self.parking.restart(None);
         *self = Self { has_details: self.has_details, parking: std::mem::take(&mut self.parking), ..Self::default() };
     }
@@ -76,6 +77,7 @@ impl Progress {
     }
 
     pub(super) fn add(&mut self, round: &SubscriptionRound) -> Step {
+        self.record_work();
         self.count(round);
         let has_checkpoint = self.checkpoints.add(&round.current, &round.known);
         // The source leaves out the 0 that a new leader reports until it has counted the parked messages.
@@ -91,15 +93,13 @@ impl Progress {
             Some(Details::Read(details)) => {
                 has_finished |= self.compare(details, round);
                 is_drained = details.is_drained();
-                if details.unfinished() > 0 {
-                    self.parking.count_with_work = Some(details.parked as f64);
-                }
             }
             Some(Details::Unread | Details::Missed) => self.has_details = true,
             Some(Details::Failed) => (self.has_details, self.last) = (false, None),
             None => {}
         }
         has_finished |= !self.has_details && has_finished_all(round);
+        self.parking.unacknowledged.take_if(|_| has_finished);
         let step = Step { has_checkpoint, has_finished, is_drained };
         self.update_times(round, step);
         step
@@ -121,20 +121,20 @@ impl Progress {
     }
 
     /// Returns whether a healthy consumer could show no progress now: it has no message, or a job within its timeout.
-    pub(super) fn is_inconclusive(&self, round: &SubscriptionRound) -> bool {
+    pub(super) fn is_inconclusive(&self, at: i64) -> bool {
         let job = self.waiting_since.zip(self.details());
-        job.is_some_and(|(since, details)| is_long_job(details, round.at - since))
-            || self.idle_for(round) > Some(2 * COMPARE_AFTER.1)
+        job.is_some_and(|(since, details)| is_long_job(details, at - since))
+            || self.idle_for(at) > Some(2 * COMPARE_AFTER.1)
     }
 
     /// Returns the time since it has parked its last message, if it has had none since.
-    pub(super) fn idle_for(&self, round: &SubscriptionRound) -> Option<i64> {
-        self.parking.times.filter(|_| self.waiting_since.is_none()).map(|[_, last]| round.at - last)
+    pub(super) fn idle_for(&self, at: i64) -> Option<i64> {
+        self.parking.times.filter(|_| self.waiting_since.is_none()).map(|[_, last]| at - last)
     }
 
-    /// Returns whether a drained group may have parked its last messages.
+    /// Returns whether a drained group may have parked all of its last messages.
     pub(super) fn may_have_parked(&self) -> bool {
-        self.details().is_some_and(|last| last.parked > 0 && self.parking.count_with_work != Some(last.parked as f64))
+        self.details().is_some_and(|last| last.parked > 0 && Some(last.parked as f64) >= self.parking.unacknowledged)
     }
 
     /// Returns the time of the last delivery that has led to no progress.
@@ -150,6 +150,12 @@ impl Progress {
     /// Returns the last details, unless they had neither work nor parked messages.
     pub(super) fn details(&self) -> Option<&GroupDetails> {
         self.last.as_ref().map(|last| &last.details)
+    }
+
+    fn record_work(&mut self) {
+        if let Some(details) = self.details().filter(|details| details.unfinished() > 0) {
+            self.parking.unacknowledged = Some(details.unacknowledged() as f64);
+        }
     }
 
     fn count(&mut self, round: &SubscriptionRound) {
@@ -205,9 +211,9 @@ impl Progress {
             }
             Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
                 let before = &last.details;
-                let acknowledges = acknowledges && !has_kept_all_events(details, before);
-                has_finished |=
-                    details.has_finished_since(before) || (acknowledges && details.checkpoint > before.checkpoint);
+                let acknowledges = acknowledges && !details.has_kept_all_events_since(before);
+                let has_checkpoint = details.checkpoint > before.checkpoint && !now.has_passed_only_parked_since(first);
+                has_finished |= details.has_finished_since(before) || (acknowledges && has_checkpoint);
                 // A healthy group can keep its buffer full. Only its next checkpoint then shows progress.
                 let is_refilled = !details.is_live || details.last_event > before.last_event;
                 let may_work = details.delivered > before.delivered && acknowledges && is_refilled;
@@ -280,15 +286,6 @@ impl Progress {
         // A slow consumer would have caused a checkpoint by now.
         self.deliveries >= 2.0 * MIN_CHECKPOINT && (timeouts / 2.0..=timeouts * 1.5).contains(&self.deliveries)
     }
-}
-
-/// Returns whether a live group still has each new event of its stream, unfinished or parked. Its deliveries were then repeats.
-fn has_kept_all_events(now: &GroupDetails, before: &GroupDetails) -> bool {
-    let sum = |details: &GroupDetails| details.unfinished().saturating_add(details.parked);
-    let events = now.last_event.zip(before.last_event).and_then(|(now, before)| now.checked_sub(before));
-    // The positions in `$all` do not count events.
-    let is_countable = now.is_live && before.is_live && !now.is_of_all;
-    is_countable && events.is_some_and(|events| events > 0 && sum(now) >= sum(before).saturating_add(events))
 }
 
 /// Returns whether all unfinished messages are in flight, and have not timed out.

@@ -39,13 +39,15 @@ pub(super) enum Activity {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Member {
     /// It has no issue yet, and no other issue lists it.
-    Pending,
+    Pending(Activity),
     /// Its issue has opened alone.
     Alone,
     /// It has no issue yet, but the issues of this incident list it.
     Listed(Name),
     /// It is listed, but could not show its recovery now. So it keeps no issue open.
     Inconclusive(Name),
+    /// It was inconclusive when the incident began, and may be healthy. No issue lists it, and it keeps none open.
+    Presumed(Name),
     Open(OpenIssue),
 }
 
@@ -58,12 +60,21 @@ pub(super) struct OpenIssue {
 }
 
 impl Member {
+    fn joining(incident: Name, activity: Activity) -> Self {
+        if activity == Activity::Stopped { Self::Listed(incident) } else { Self::Presumed(incident) }
+    }
+
+    fn is_inconclusive(&self) -> bool {
+        matches!(self, Self::Inconclusive(_) | Self::Presumed(_))
+    }
+
     fn incident(&self) -> Option<&Name> {
         match self {
-            Self::Pending | Self::Alone => None,
-            Self::Listed(incident) | Self::Inconclusive(incident) | Self::Open(OpenIssue { incident, .. }) => {
-                Some(incident)
-            }
+            Self::Pending(_) | Self::Alone => None,
+            Self::Listed(incident)
+            | Self::Inconclusive(incident)
+            | Self::Presumed(incident)
+            | Self::Open(OpenIssue { incident, .. }) => Some(incident),
         }
     }
 }
@@ -77,13 +88,16 @@ impl Services {
             Activity::Stopped | Activity::Inconclusive => true,
         };
         if has_stopped {
-            let member = self.members.entry(subscription.clone()).or_insert(Member::Pending);
-            if let Member::Listed(incident) | Member::Inconclusive(incident) = member.clone() {
-                *member = if activity == Activity::Stopped {
-                    Member::Listed(incident)
-                } else {
-                    Member::Inconclusive(incident)
-                };
+            let member = self.members.entry(subscription.clone()).or_insert(Member::Pending(activity));
+            match member {
+                Member::Pending(last) => *last = activity,
+                Member::Listed(incident) if activity != Activity::Stopped => {
+                    *member = Member::Inconclusive(incident.clone())
+                }
+                Member::Inconclusive(incident) if activity == Activity::Stopped => {
+                    *member = Member::Listed(incident.clone())
+                }
+                _ => {}
             }
             return None;
         }
@@ -112,12 +126,21 @@ impl Services {
     }
 
     /// Adds a stream that was stopped before a restart. It belongs to the first incident after `since`, in milliseconds.
-    pub(super) fn restore(&mut self, subscription: &Resource, since: Option<i64>) {
-        let start = |incident: &Name| incident.rsplit_once('@')?.1.parse::<i64>().ok();
+    pub(super) fn restore(&mut self, subscription: &Resource, since: Option<i64>, activity: Activity) {
         let incidents =
             self.group(subscription).into_iter().flatten().filter_map(|(_, member)| member.incident().cloned());
         let first = incidents.filter(|incident| start(incident) >= since.map(|since| since / 1_000)).min_by_key(start);
-        self.members.entry(subscription.clone()).or_insert(first.map_or(Member::Pending, Member::Listed));
+        let member = first.map_or(Member::Pending(activity), |incident| Member::joining(incident, activity));
+        self.members.entry(subscription.clone()).or_insert(member);
+    }
+
+    /// Takes a presumed stream out of its incident if its stall has begun later, so that it sends its own alert.
+    pub(super) fn check_start(&mut self, subscription: &Resource, since: i64) {
+        if let Some(member) = self.members.get_mut(subscription)
+            && matches!(member, Member::Presumed(incident) if start(incident) < Some(since / 1_000))
+        {
+            *member = Member::Pending(Activity::Stopped);
+        }
     }
 
     pub(super) fn retain(&mut self, is_current: impl Fn(&Resource) -> bool) {
@@ -167,12 +190,13 @@ impl Services {
         let Condition::Met(details) = &mut finding.condition else { return None };
         let own = finding.key.resource();
         self.forget(own);
-        if *self.members.get(own)? == Member::Pending {
-            let incident = format!("{}@{}", names(own)?.0, finding.at.timestamp()).into();
-            let pending: Vec<_> = self.group(own)?.filter(|(_, member)| **member == Member::Pending).collect();
-            let state = if pending.len() > 1 { Member::Listed(incident) } else { Member::Alone };
-            for (_, member) in pending {
-                member.clone_from(&state);
+        if matches!(self.members.get(own)?, Member::Pending(_)) {
+            let incident: Name = format!("{}@{}", names(own)?.0, finding.at.timestamp()).into();
+            let is_alone = self.group(own)?.filter(|(_, member)| matches!(member, Member::Pending(_))).count() == 1;
+            for (_, member) in self.group(own)? {
+                if let Member::Pending(activity) = *member {
+                    *member = if is_alone { Member::Alone } else { Member::joining(incident.clone(), activity) };
+                }
             }
         }
         let member = self.members.get_mut(own)?;
@@ -182,7 +206,8 @@ impl Services {
             severity: details.severity,
             remedy: details.remedy.clone(),
         });
-        let others = self.members_of(own, &incident).map(|(other, _)| other).filter(|other| *other != own);
+        let listed = self.members_of(own, &incident).filter(|(_, member)| !matches!(member, Member::Presumed(_)));
+        let others = listed.map(|(other, _)| other).filter(|other| *other != own);
         describe(details, &others.collect::<Vec<_>>());
         finding.key = with_incident(finding.key.clone(), incident);
         Some(())
@@ -190,15 +215,15 @@ impl Services {
 
     /// Returns the stopped streams of an incident, unless one of them has an issue.
     fn unreported(&mut self, own: &Resource, incident: &Name) -> Vec<&Resource> {
-        let members = self.members_of(own, incident).filter(|(_, member)| !matches!(member, Member::Inconclusive(_)));
+        let members = self.members_of(own, incident).filter(|(_, member)| !member.is_inconclusive());
         let listed = members.map(|(stream, member)| matches!(member, Member::Listed(_)).then_some(stream));
         listed.collect::<Option<_>>().unwrap_or_default()
     }
 
     /// Releases the streams of an incident for the next one, if only inconclusive ones are left.
     fn end(&mut self, own: &Resource, incident: &Name) {
-        if self.members_of(own, incident).all(|(_, member)| matches!(member, Member::Inconclusive(_))) {
-            self.members_of(own, incident).for_each(|(_, member)| *member = Member::Pending);
+        if self.members_of(own, incident).all(|(_, member)| member.is_inconclusive()) {
+            self.members_of(own, incident).for_each(|(_, member)| *member = Member::Pending(Activity::Inconclusive));
         }
     }
 
@@ -219,6 +244,11 @@ impl Services {
         let end = format!("{prefix}{}", char::MAX);
         Some(self.members.range_mut(own.clone().with_part(prefix)..own.clone().with_part(end)))
     }
+}
+
+/// Returns the time of the first alert of an incident, in seconds.
+fn start(incident: &Name) -> Option<i64> {
+    incident.rsplit_once('@')?.1.parse().ok()
 }
 
 /// Returns the group and the stream.

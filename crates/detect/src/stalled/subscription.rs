@@ -105,9 +105,9 @@ impl Subscription {
     pub(super) fn activity(&self, round: &SubscriptionRound, open_after: i64) -> Activity {
         if !self.has_stopped(round, open_after) {
             Activity::Working
-        } else if self.problem.is_none() && self.progress.idle_for(round) > Some(open_after.saturating_mul(2)) {
+        } else if self.problem.is_none() && self.progress.idle_for(round.at) > Some(open_after.saturating_mul(2)) {
             Activity::Dormant
-        } else if self.progress.is_inconclusive(round) {
+        } else if self.progress.is_inconclusive(round.at) {
             Activity::Inconclusive
         } else {
             Activity::Stopped

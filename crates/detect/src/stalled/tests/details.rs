@@ -88,7 +88,15 @@ fn has_closed(findings: &[Finding]) -> bool {
 
 #[test]
 fn consumer_that_finishes_nothing_opens_after_ten_minutes() {
-    let cases: [(&str, Script, &str); 8] = [
+    let cases: [(&str, Script, &str); 9] = [
+        (
+            "it parks slowly, while other messages time out",
+            |round| {
+                let (parked, delivered) = (round * 2, 100 + round * 6);
+                GroupDetails { parked, delivered, checkpoint: Some(100 + (parked + 7) / 10 * 10), ..BEHIND }
+            },
+            "repeats or parks them",
+        ),
         (
             "it throws, and a checkpoint needs many messages",
             |round| {
@@ -188,7 +196,7 @@ fn checkpoint_is_progress_unless_the_retries_of_parked_messages_explain_the_deli
         let parking = |round| GroupDetails {
             delivered: round * 5_100,
             parked: round * 100,
-            checkpoint: Some(100 + round * 100),
+            checkpoint: Some(100 + round * 4_100),
             max_retries,
             ..BEHIND
         };
@@ -313,6 +321,16 @@ fn consumer_that_finishes_during_missing_data_closes_the_issue_despite_old_parke
     assert!(has_closed(&run(&mut detector, 60..63, |_| GroupDetails { parked: 5, ..LIVE })));
 }
 
+#[test]
+fn group_that_is_drained_after_a_reload_closes_unless_it_has_parked_all_messages() {
+    for (parked, closes) in [(3, true), (20, false)] {
+        let mut detector = subscription_detector();
+        assert!(!run(&mut detector, 0..50, |_| GroupDetails { buffered: 20, ..LIVE }).is_empty());
+        let reloaded = |_| GroupDetails { parked, delivered: 50, leader_since: 1, ..LIVE };
+        assert_eq!(has_closed(&run(&mut detector, 50..60, reloaded)), closes, "{parked}");
+    }
+}
+
 /// Observes the streams of one service.
 fn run_service(detector: &mut Stalled, rounds: std::ops::Range<u32>, streams: &[(&str, Script)]) -> Vec<Finding> {
     let read = |_, group, at| vec![carrying(Details::Read(group), at)];
@@ -331,8 +349,9 @@ fn message_that_was_parked_long_ago_adds_no_stream_to_an_alert() {
 }
 
 #[test]
-fn quiet_streams_stay_in_the_alert_of_their_service_but_do_not_keep_it_open() {
-    let streams: [(&str, Script); 3] = [
+fn alert_lists_no_stream_that_may_be_healthy_and_closes_despite_quiet_ones() {
+    let streams: [(&str, Script); 4] = [
+        ("quiet since the alert", |round| drained(0, round.clamp(20, 45) - 20, 11)),
         ("busy", |round| drained(round.saturating_sub(100), round.min(100), 11)),
         ("quiet", |round| drained(0, round.min(1), 11)),
         ("jobs", |_| GroupDetails { in_flight: 1, timeout: 3_600_000, ..LIVE }),
@@ -340,5 +359,19 @@ fn quiet_streams_stay_in_the_alert_of_their_service_but_do_not_keep_it_open() {
     let findings = run_service(&mut subscription_detector(), 0..110, &streams);
     let (open, last) = findings.split_at(findings.len() - 1);
     assert!(has_closed(last), "{last:?}");
-    assert!(open.iter().all(|finding| details(finding).summary.ends_with("also on 2 other streams")), "{open:?}");
+    assert!(open.iter().all(|finding| details(finding).summary.ends_with("also on 1 other stream")), "{open:?}");
+}
+
+#[test]
+fn stream_with_one_parked_message_shares_the_alert_only_if_it_had_failed_already() {
+    let cases: [(Script, bool); 2] = [
+        (|round| drained(0, round.div_ceil(25), 11), true),
+        (|round| GroupDetails { buffered: round.saturating_sub(50), ..drained(0, round.min(1), 11) }, false),
+    ];
+    for (quiet, is_shared) in cases {
+        let findings = run_service(&mut subscription_detector(), 0..110, &[("busy", |_| BEHIND), ("quiet", quiet)]);
+        let first = &findings[0].key;
+        let second = findings.iter().find(|finding| finding.key.resource() != first.resource()).expect("two issues");
+        assert_eq!(saved(&second.key).incident == saved(first).incident, is_shared);
+    }
 }
