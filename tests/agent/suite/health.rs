@@ -277,6 +277,9 @@ async fn a_lone_leader_is_a_problem() {
     }
     for (process, _nodes) in runs {
         let report: Value = serde_json::from_str(&output(process, 1, "{")).expect("JSON");
-        assert_contains(&report["problems"].to_string(), &["leads without showing a majority", "ClusterSize=1"]);
+        assert_contains(
+            &report["problems"].to_string(),
+            &["leads without showing a majority", "accepts writes", "ClusterSize=1"],
+        );
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tidegate::config::{Config, Plan, Registry};
-use tidegate::event::ClusterState;
+use tidegate::event::{ClusterState, Commits};
 use tidegate::health::HealthReport;
 use tidegate::router::Leftover;
 use tidegate::router::{Handle, Router};
@@ -28,6 +28,8 @@ const DURATION: Duration = Duration::from_secs(11);
 /// The longest further time for a leader that shows no majority. It needs 15 s to prove that it stays the leader, and nodes
 /// that do not respond delay each round.
 const PROOF_TIME: Duration = Duration::from_secs(25);
+/// The longest further time for the commits of such a leader, which count only after that proof.
+const COMMIT_TIME: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const UNKNOWN_HISTORY: &str = "Only a running agent can detect lost events. If the running nodes were restored or have lost their \
                                data, copy the data and index directories of a stopped node before it starts.";
@@ -137,7 +139,9 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     let (inspection, state) = inspection.unwrap_or_default();
     let lacks_majority = state.nodes.iter().any(|node| state.lacks_majority(node));
     // After the timeout, the report says that the leader shows no majority.
-    let _ = timeout(PROOF_TIME, wait_for_proof(name(cluster), handle)).await;
+    let _ = timeout(PROOF_TIME, wait_while(name(cluster), handle, is_unproven)).await;
+    let lacks_commits = |state: &ClusterState| state.lone_leader.is_some() && state.commits == Commits::Idle;
+    let _ = timeout(COMMIT_TIME, wait_while(name(cluster), handle, lacks_commits)).await;
     let mut advice = inspection.advice;
     if (state.leader().is_some() || lacks_majority) && state.voters().any(|node| !node.is_alive()) {
         advice.push(UNKNOWN_HISTORY.to_owned());
@@ -145,13 +149,15 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
 }
 
-/// Waits until a leader without a majority has gained one, has stepped down, or has proved that it stays the leader.
-async fn wait_for_proof(cluster: &str, handle: &Handle) {
-    let is_unproven =
-        |state: &ClusterState| state.lone_leader.is_none() && state.nodes.iter().any(|node| state.lacks_majority(node));
+/// Returns whether a leader without a majority has yet to gain one, step down, or prove that it stays the leader.
+fn is_unproven(state: &ClusterState) -> bool {
+    state.lone_leader.is_none() && state.nodes.iter().any(|node| state.lacks_majority(node))
+}
+
+async fn wait_while(cluster: &str, handle: &Handle, is_undecided: fn(&ClusterState) -> bool) {
     while HealthReport::of_cluster(handle, cluster)
         .await
-        .is_ok_and(|report| report.cluster_state().is_some_and(is_unproven))
+        .is_ok_and(|report| report.cluster_state().is_some_and(is_undecided))
     {
         sleep(POLL_INTERVAL).await;
     }
