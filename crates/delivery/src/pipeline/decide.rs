@@ -57,6 +57,8 @@ pub(super) enum Urgency {
     /// A critical member that has ended and returned, while the destination has kept showing it as critical.
     Returned,
     Critical,
+    /// A critical member, while none of those that the destination shows still fires.
+    Alone,
 }
 
 /// The properties of the destination that matter for a decision.
@@ -173,12 +175,13 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
         (_, false) => (Purpose::AnnounceMember, limits.critical_interval),
         (_, true) if limits.keeps_incident => (Purpose::RaiseMember, limits.critical_interval),
         (Urgency::Returned, true) => (Purpose::RaiseMember, limits.update_interval),
-        (Urgency::Critical, true) => (Purpose::AddCritical, limits.critical_interval),
+        (Urgency::Critical | Urgency::Alone, true) => (Purpose::AddCritical, limits.critical_interval),
     };
     let mut at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
     if purpose != Purpose::AnnounceMember {
         // Each replacement of the incident restarts the pager's own escalation.
-        let doubled = RISE_INTERVAL.saturating_mul(2_u32.saturating_pow(received.replacements.into()));
+        let replacements = if urgency == Urgency::Alone { 0 } else { received.replacements };
+        let doubled = RISE_INTERVAL.saturating_mul(2_u32.saturating_pow(replacements.into()));
         let pause = doubled.min(timing.group_interval.unwrap_or(limits.update_interval));
         at = at.max(next_rise).max(received.raised_at.map_or(now, |last| after(last, pause, now)));
     }

@@ -287,6 +287,10 @@ impl Group {
         {
             urgency = urgency.max(next);
         }
+        let fires = |(member, _)| self.members.find_firing(member).is_some();
+        if urgency == Urgency::Critical && !self.listings.in_event(received).any(fires) {
+            urgency = Urgency::Alone;
+        }
         Some(News::Member { urgency, deadline })
     }
 

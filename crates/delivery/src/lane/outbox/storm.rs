@@ -17,17 +17,17 @@ use crate::ISSUE_DIGEST;
 pub(super) struct Storm {
     /// When the new issues of the last minute were sent, each with its rank.
     sent: VecDeque<(DateTime<Utc>, usize)>,
-    /// The same for those that have left the digest. They take no place from an issue that nobody has seen.
-    promoted: VecDeque<(DateTime<Utc>, usize)>,
+    /// When those that have left the digest were sent. They take no place from an issue that nobody has seen.
+    promoted: VecDeque<DateTime<Utc>>,
     /// The episodes in the digest.
     pub(super) digest: BTreeSet<EpisodeId>,
 }
 
 impl Storm {
     fn expire(&mut self, now: DateTime<Utc>) {
-        for sent in [&mut self.sent, &mut self.promoted] {
-            while sent.pop_front_if(|(at, _)| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
-        }
+        let is_old = |at: DateTime<Utc>| (now - at).abs() >= TimeDelta::minutes(1);
+        while self.sent.pop_front_if(|(at, _)| is_old(*at)).is_some() {}
+        while self.promoted.pop_front_if(|at| is_old(*at)).is_some() {}
     }
 
     /// Returns the number of sent issues with at least this rank.
@@ -71,8 +71,11 @@ impl Outbox {
     /// Counts a delivery if it is the first one of an issue.
     pub(super) fn count_new(&mut self, id: usize, now: DateTime<Utc>) {
         if self.policy.new_issues_per_minute.is_some() && is_new(&self.entries[id]) {
-            let sent = if was_in_digest(&self.entries[id]) { &mut self.storm.promoted } else { &mut self.storm.sent };
-            sent.push_back((now, self.entries[id].rank()));
+            if was_in_digest(&self.entries[id]) {
+                self.storm.promoted.push_back(now);
+            } else {
+                self.storm.sent.push_back((now, self.entries[id].rank()));
+            }
         }
     }
 

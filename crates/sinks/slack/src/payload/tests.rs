@@ -115,3 +115,10 @@ fn a_command_is_escaped_code_and_is_never_cut() {
         assert!(body.contains("Run `a &amp;&amp; &lt;!channel&gt;` or …"), "{body}");
     }
 }
+
+#[test]
+fn emptied_digest_has_moved_to_other_alerts() {
+    for (kind, expected) in [(Kind::DIGEST, "other alerts"), ("disk-usage", "other recipients")] {
+        assert_eq!(new_location(&Episode::new(kind).close().into()), expected);
+    }
+}
