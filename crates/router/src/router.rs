@@ -58,6 +58,7 @@ pub struct RouterBuilder {
     pub(crate) alerts: AlertSettings,
     pub(crate) alert_source: Option<Name>,
     pub(crate) measured: Vec<Resource>,
+    pub(crate) host_interval: Duration,
     /// The kinds that count for the coverage.
     pub(crate) enabled_kinds: Vec<Name>,
     pub(crate) detector_settings: BTreeMap<String, u32>,
@@ -97,6 +98,7 @@ impl Default for RouterBuilder {
             alerts: AlertSettings::default(),
             alert_source: None,
             measured: Vec::new(),
+            host_interval: Duration::ZERO,
             enabled_kinds: Vec::new(),
             detector_settings: BTreeMap::new(),
             inhibit_rules: Vec::new(),
@@ -172,6 +174,13 @@ impl RouterBuilder {
     #[doc(hidden)]
     pub fn with_measured(mut self, resources: impl IntoIterator<Item = Resource>) -> Self {
         self.measured.extend(resources);
+        self
+    }
+
+    /// Sets the longest interval of the host sources. After a start, the figures of a server do not replace them any sooner.
+    #[doc(hidden)]
+    pub fn with_host_interval(mut self, interval: Duration) -> Self {
+        self.host_interval = interval;
         self
     }
 

@@ -47,6 +47,7 @@ use self::detectors::{Detectors, Panic};
 use self::fallback::Fallback;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
+use self::readers::Provenance;
 use self::refusal_issue::RefusalIssue;
 use self::shard::Shard;
 pub(super) use self::shard::plain;
@@ -142,7 +143,7 @@ impl Issues {
             detected: Arc::clone(&handle.detected),
             findings: Vec::new(),
             ratios: Ratios::standard(),
-            fallback: Fallback::default(),
+            fallback: Fallback::new(parts.host_interval),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),
@@ -498,14 +499,14 @@ impl Issues {
 
     /// Shows a signal and its ratios to the detectors.
     fn observe(&mut self, signal: &Signal, ratios: &mut Vec<Sample>, effects: &mut Effects) {
-        self.observe_in(signal, |_| true, ratios, effects);
+        self.observe_from(Provenance::default(), signal, ratios, effects);
     }
 
-    /// Shows a signal and its ratios to the detectors that `is_reader` selects.
-    fn observe_in(
+    /// Shows a signal and its ratios to the detectors that accept its provenance.
+    fn observe_from(
         &mut self,
+        provenance: Provenance,
         signal: &Signal,
-        is_reader: impl Fn(&dyn Detector) -> bool,
         ratios: &mut Vec<Sample>,
         effects: &mut Effects,
     ) {
@@ -513,32 +514,28 @@ impl Issues {
         if let Signal::Event(Event::Metric(sample)) = signal {
             self.ledger.observe(sample);
         }
-        self.call_detectors(Some(signal), |detector, findings| {
-            if is_reader(detector) {
-                detector.observe(signal, findings);
-            }
-        });
+        self.call_detectors(Some((signal, provenance)), |detector, findings| detector.observe(signal, findings));
         self.apply_findings(effects);
         self.ratios.observe(signal, ratios);
         for ratio in ratios {
             self.readings.add(ratio);
-            self.observe_derived(ratio.clone(), &is_reader);
+            self.observe_derived(ratio.clone(), provenance);
             self.apply_findings(effects);
         }
     }
 
-    /// Shows a sample of the router to the detectors that name it. One that reads all samples expects those of the sources.
-    fn observe_derived(&mut self, sample: Sample, is_reader: impl Fn(&dyn Detector) -> bool) {
-        let signal = Signal::from(sample);
-        self.call_detectors(Some(&signal), |detector, findings| {
-            if detector.inputs().metrics().is_some() && is_reader(detector) {
-                detector.observe(&signal, findings);
-            }
-        });
+    /// Shows a sample of the router to the detectors that name it.
+    fn observe_derived(&mut self, sample: Sample, provenance: Provenance) {
+        let (signal, provenance) = (Signal::from(sample), Provenance { is_derived: true, ..provenance });
+        self.call_detectors(Some((&signal, provenance)), |detector, findings| detector.observe(&signal, findings));
     }
 
     /// Calls the detectors that read `signal`, or else all.
-    fn call_detectors(&mut self, signal: Option<&Signal>, call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>)) {
+    fn call_detectors(
+        &mut self,
+        signal: Option<(&Signal, Provenance)>,
+        call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
+    ) {
         let panics = self.detectors.call(signal, &mut self.findings, call);
         self.report_panics(panics);
     }

@@ -1,5 +1,7 @@
 //! A host source never silences an alert, and one problem opens one issue.
 
+use std::time::Duration;
+
 use tidegate_detect::internal::{ServerFigures, ServerMemory, Usage};
 use tidegate_event::{Event, Sample, Signal};
 
@@ -125,6 +127,7 @@ async fn full_volume_opens_one_issue_that_outlasts_restarts_and_the_host_source(
     for (host, part) in [
         (("/data", same), "/data"),
         (("/mnt/db", same), "/mnt/db"),
+        (("/mnt/db", Some(usage(77.0, 80.0))), "/mnt/db"),
         (("/", other), "/data"),
         (("/data", None), "/data"),
         (("/data", other), "/data (database)"),
@@ -352,4 +355,33 @@ async fn server_resolves_a_memory_issue_only_if_it_has_shown_the_problem() {
         node.server().memory.free = Some(3.5 * GIB);
         assert_eq!(node.pass(7).await, expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn recommended_heap_limit_is_no_container_if_the_host_source_sees_less_memory() {
+    for host in [usage(12.5, 15.5), usage(0.05, 0.25)] {
+        let mut node = Node::new(10.0, &[]).await;
+        node.server().memory = ServerMemory { is_limit_assumed: true, ..container(12.3, 12.8) };
+        node.host_memory = host;
+        assert_eq!(node.pass(2).await, NONE, "{host:?}");
+        node.server().memory.free = Some(0.2 * GIB);
+        node.is_host_up = host.size < GIB;
+        assert_eq!(node.pass(2).await.len(), 1, "{host:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_host_source_is_replaced_only_when_it_is_overdue() {
+    let mut node = Node::new(10.0, &[]).await;
+    node.router.stop().await;
+    node.router = run(node.received.router(&node.world).with_host_interval(Duration::from_mins(2))).await;
+    (node.server().cores, node.server().load[0]) = (Some(2.0), Some(40.0));
+    for _ in 0..2 {
+        node.is_host_up = false;
+        assert_eq!(node.pass(2).await, NONE);
+        node.is_host_up = true;
+        node.router.handle.publish(node.of_host(false)).await.expect("the router runs");
+    }
+    node.is_host_up = false;
+    assert_eq!(node.pass(4).await, ["+core-load"]);
 }

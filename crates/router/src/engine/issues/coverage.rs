@@ -8,6 +8,7 @@ use tidegate_detect::internal::{CoverageTracker, DataChange, MissingData};
 use tidegate_event::{Name, Signal};
 
 use super::Issues;
+use super::readers::Provenance;
 
 impl Issues {
     pub(in crate::engine) fn coverage(&self) -> Vec<Coverage> {
@@ -54,7 +55,7 @@ impl Issues {
         let (samples, changes) = self.coverage.tick(now, |resource| self.ledger.is_retired(resource));
         changes.iter().for_each(log_losses);
         for sample in samples {
-            self.observe_derived(sample, |_| true);
+            self.observe_derived(sample, Provenance::default());
         }
     }
 }

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger};
 use tidegate_event::{IssueKey, Name, Resource, Severity, Signal};
 
-use super::readers::Readers;
+use super::readers::{Provenance, Readers};
 use crate::DETECTOR_FAILING;
 use crate::guard::panic_message;
 
@@ -47,13 +47,14 @@ impl Detectors {
     /// the panics.
     pub(super) fn call(
         &mut self,
-        signal: Option<&Signal>,
+        signal: Option<(&Signal, Provenance)>,
         findings: &mut Vec<Finding>,
         mut call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
     ) -> Vec<Panic> {
         let mut panics = Vec::new();
-        let (positions, new_metric) = signal.map_or((self.readers.all(), None), |signal| self.readers.of(signal));
-        for &position in positions {
+        let (positions, new_metric) = signal.map_or((self.readers.all(), None), |(signal, _)| self.readers.of(signal));
+        let provenance = signal.map(|(_, provenance)| provenance).unwrap_or_default();
+        for &position in positions.iter().filter(|position| self.readers.accepts(**position, provenance)) {
             let Some(detector) = self.list.get_mut(position) else { continue };
             let known = findings.len();
             if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(&mut **detector, findings))) {

@@ -6,6 +6,8 @@
 mod memory;
 mod volumes;
 
+use std::time::Duration;
+
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_detect::Ledger;
@@ -15,6 +17,7 @@ use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource, Sample, Signa
 use self::memory::Memory;
 use self::volumes::Volumes;
 use super::Issues;
+use super::readers::Provenance;
 use crate::engine::effects::Effects;
 
 /// The shortest time for which a measurement is current: three default intervals of the host source.
@@ -24,8 +27,11 @@ const FORGET_AFTER: TimeDelta = TimeDelta::hours(1);
 const CORES: &str = "system.cpu.physical.count";
 
 /// The nodes that have both a host source and the figures of their server.
-#[derive(Default)]
-pub(super) struct Fallback(HashMap<Resource, Node>);
+pub(super) struct Fallback {
+    nodes: HashMap<Resource, Node>,
+    /// The time after which a host source is overdue, until its samples have shown its interval.
+    first_timeout: TimeDelta,
+}
 
 #[derive(Default)]
 struct Node {
@@ -54,6 +60,7 @@ struct Selection<'a> {
     carrier: &'a Sample,
     ledger: &'a Ledger,
     now: DateTime<Utc>,
+    first_timeout: TimeDelta,
     /// Whether the first sample of the host source may still come.
     is_waiting: bool,
     /// Whether it has come.
@@ -71,6 +78,7 @@ impl Issues {
             carrier,
             ledger: &self.ledger,
             now,
+            first_timeout: self.fallback.first_timeout,
             is_waiting: false,
             has_host: false,
             signals: Vec::new(),
@@ -80,7 +88,7 @@ impl Issues {
         let Selection { signals, ended, .. } = selection;
         self.readings.set_database_volumes(&carrier.resource, volumes);
         for signal in signals {
-            self.observe_in(&signal, |detector| detector.inputs().has_fallback(), &mut Vec::new(), effects);
+            self.observe_from(Provenance { is_fallback: true, is_derived: false }, &signal, &mut Vec::new(), effects);
         }
         for (issue, cause) in ended {
             self.forget_issues(std::slice::from_ref(&issue));
@@ -90,12 +98,17 @@ impl Issues {
 }
 
 impl Fallback {
+    pub(super) fn new(host_interval: Duration) -> Self {
+        let timeout = TimeDelta::from_std(host_interval.saturating_mul(3) / 2).unwrap_or(TimeDelta::MAX);
+        Self { nodes: HashMap::default(), first_timeout: timeout.max(CURRENT) }
+    }
+
     /// Records a sample of a host source.
     pub(super) fn observe(&mut self, sample: &Sample, now: impl FnOnce() -> DateTime<Utc>) {
-        if self.0.is_empty() || !sample.name.starts_with("system.") {
+        if self.nodes.is_empty() || !sample.name.starts_with("system.") {
             return;
         }
-        let Some(node) = self.0.get_mut(&sample.resource.without_part()) else { return };
+        let Some(node) = self.nodes.get_mut(&sample.resource.without_part()) else { return };
         node.waiting_since = None;
         match (&*sample.name, &sample.resource.part) {
             (CORES, None) => node.cores = Some(sample.value()),
@@ -109,23 +122,23 @@ impl Fallback {
 
     /// Returns whether the server measures the volume of a gap. Each gap would restart the time above the threshold.
     pub(super) fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
-        let node = self.0.get(&gap.without_part()).filter(|node| node.figures.is_current(now));
+        let node = self.nodes.get(&gap.without_part()).filter(|node| node.figures.is_current(now, CURRENT));
         node.zip(gap.part.as_ref()).is_some_and(|(node, part)| node.volumes.is_selected(part))
     }
 
     pub(super) fn remove(&mut self, resource: &Resource) {
-        self.0.retain(|node, _| !resource.covers(node));
+        self.nodes.retain(|node, _| !resource.covers(node));
     }
 
     pub(super) fn expire(&mut self, now: DateTime<Utc>) {
-        self.0.retain(|_, node| node.figures.at.is_some_and(|at| now - at <= FORGET_AFTER));
+        self.nodes.retain(|_, node| node.figures.at.is_some_and(|at| now - at <= FORGET_AFTER));
     }
 
     /// Selects the figures to use. Returns the names of the database volumes.
     fn select(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
         let (resource, now) = (&selection.carrier.resource, selection.now);
         if !figures.is_fallback {
-            self.0.remove(resource);
+            self.nodes.remove(resource);
             for part in [ServerMemory::CONTAINER, ServerMemory::MACHINE] {
                 selection.end(part, "The host source was removed. High usage is now reported for the node.");
             }
@@ -136,17 +149,17 @@ impl Fallback {
             return figures.volumes.iter().map(|(path, _)| path.clone()).collect();
         }
         let node =
-            self.0.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
+            self.nodes.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
         let heap = figures.memory.heap_limit;
         let former_heap = heap.and_then(|heap| node.heap_limit.replace(heap));
-        if former_heap.is_some() && former_heap != heap && !node.memory.used.is_current(now) {
+        if former_heap.is_some() && former_heap != heap && !selection.is_current(&node.memory.used) {
             (node.may_be_resized, node.cores, node.memory.total) = (true, None, None);
             node.waiting_since = Some(now);
         }
         node.figures.renew(now);
         selection.has_host = node.waiting_since.is_none();
-        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < CURRENT);
-        if !selection.is_waiting && (node.cores.is_none() || !node.load.is_current(now)) {
+        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < self.first_timeout);
+        if !selection.is_waiting && (node.cores.is_none() || !selection.is_current(&node.load)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
             for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
                 // Without cores, the detector would divide by those of the former machine.
@@ -167,13 +180,17 @@ impl Freshness {
         }
     }
 
-    fn is_current(&self, now: DateTime<Utc>) -> bool {
-        self.at
-            .is_some_and(|at| (now - at).num_milliseconds().abs() <= self.cadence.timeout(CURRENT.num_milliseconds()))
+    fn is_current(&self, now: DateTime<Utc>, first_timeout: TimeDelta) -> bool {
+        let least = if self.cadence.interval().is_some() { CURRENT } else { first_timeout };
+        self.at.is_some_and(|at| (now - at).num_milliseconds().abs() <= self.cadence.timeout(least.num_milliseconds()))
     }
 }
 
 impl<'a> Selection<'a> {
+    fn is_current(&self, measurement: &Freshness) -> bool {
+        measurement.is_current(self.now, self.first_timeout)
+    }
+
     fn resource(&self, part: Option<&str>) -> Resource {
         Resource { part: part.map(Name::from), ..self.carrier.resource.clone() }
     }

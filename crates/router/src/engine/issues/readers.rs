@@ -18,6 +18,15 @@ pub(super) struct Readers {
     inputs: Vec<Inputs>,
 }
 
+/// How a sample differs from those that a source sends.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Provenance {
+    /// The router has computed it. A detector that reads all samples expects only those of the sources.
+    pub(super) is_derived: bool,
+    /// It is a server's figure that replaces one of the host source.
+    pub(super) is_fallback: bool,
+}
+
 struct Metric {
     readers: Vec<usize>,
     was_received: bool,
@@ -44,6 +53,12 @@ impl Readers {
 
     pub(super) fn all(&self) -> &[usize] {
         &self.all
+    }
+
+    /// Returns whether a detector reads such samples.
+    pub(super) fn accepts(&self, position: usize, provenance: Provenance) -> bool {
+        (!provenance.is_derived || self.inputs[position].metrics().is_some())
+            && (!provenance.is_fallback || self.inputs[position].has_fallback())
     }
 
     pub(super) fn received_metrics(&self) -> impl Iterator<Item = &str> {

@@ -13,6 +13,8 @@ const TOLERANCE: f64 = 0.1;
 const AGREEMENT: f64 = 0.02;
 /// The share of a machine's memory that Kurrent recommends as the heap limit.
 const RECOMMENDED_HEAP: std::ops::Range<f64> = 0.595..0.605;
+/// The same, if it was computed from the advertised memory. The kernel reports a few percent less.
+const NOMINAL_HEAP: std::ops::Range<f64> = 0.595..0.65;
 /// The bytes to which the kernel rounds a limit.
 const PAGE: f64 = 4096.0;
 
@@ -33,32 +35,30 @@ impl Memory {
         let is_limited = server.is_limited && !is_heap_only;
         let is_alone = total.is_none() && !selection.is_waiting && !server.is_limit_assumed;
         let is_container = is_limited && server.process.is_some_and(|process| is_alone || differs(process.size));
-        let is_larger = !server.is_limited && server.heap_limit > total && server.heap_limit.is_some_and(differs);
-        let mut has_part = false;
-        for (part, usage, is_needed) in
-            [(ServerMemory::CONTAINER, server.process, is_container), (ServerMemory::MACHINE, server.usage, is_larger)]
-        {
-            // An open issue is measured until it closes.
-            let is_open = selection.issue(KIND, Some(part)).is_some();
-            if is_open && usage.is_none() && server.heap_limit.is_some() {
-                selection.end(part, "The limit is no longer known. To monitor this memory, set `physical_memory`.");
-            } else if is_needed || is_open {
-                add(selection, Some(part), usage);
-                has_part = true;
-            }
-        }
-        if selection.is_waiting || is_larger || self.used.is_current(selection.now) {
+        let is_larger = !is_limited && server.heap_limit > total && server.heap_limit.is_some_and(differs);
+        // With its own heap limit, the size of the container that it resembles is the best estimate of the machine's.
+        let estimate = server.process.filter(|_| server.is_limited && is_heap_only).map(|process| process.size);
+        let with_size = |size: f64| server.free.map(|free| Usage { used: (size - free).max(0.0), size });
+        let larger = estimate.map_or(server.usage, with_size);
+        let has_container = select_part(ServerMemory::CONTAINER, server.process, is_container, server, selection);
+        let has_part = select_part(ServerMemory::MACHINE, larger, is_larger, server, selection) || has_container;
+        if selection.is_waiting || is_larger || selection.is_current(&self.used) {
             self.is_replaced = false;
             return;
         }
         // The host source's total is more reliable than a configured one, and newer servers report none.
-        let size = total.or(server.process.filter(|_| server.is_limited && is_heap_only).map(|process| process.size));
-        let machine = size.zip(server.free).map(|(size, free)| Usage { used: size - free, size });
-        let machine = machine.filter(|usage| usage.used >= 0.0 && (has_part || !is_limited));
+        let machine =
+            total.or(estimate).and_then(with_size).filter(|usage| usage.used > 0.0 && (has_part || !is_limited));
         let own = server.usage.filter(|_| !has_part && is_limited == server.is_limited);
-        let Some(usage) = machine.or(own) else { return };
-        // The host source may have measured other memory, such as a container's. Figures that never showed its problem must not
-        // resolve the issue.
+        if let Some(usage) = machine.or(own) {
+            self.replace(usage, selection);
+        }
+    }
+
+    /// Uses the server's figures for the node, unless they would resolve a problem that they have never shown.
+    ///
+    /// The host source may have measured other memory, such as a container's.
+    fn replace(&mut self, usage: Usage, selection: &mut Selection<'_>) {
         let reported =
             selection.issue(KIND, None).and_then(|issue| Some(evidence(issue, USED)? / evidence(issue, TOTAL)?));
         self.is_replaced |= reported.is_none_or(|share| usage.used / usage.size >= share - AGREEMENT);
@@ -66,17 +66,37 @@ impl Memory {
     }
 }
 
+/// Measures a part while it is needed or has an open issue. Returns whether it does.
+fn select_part(
+    part: &str,
+    usage: Option<Usage>,
+    is_needed: bool,
+    server: &ServerMemory,
+    selection: &mut Selection<'_>,
+) -> bool {
+    let is_open = selection.issue(KIND, Some(part)).is_some();
+    if is_open && usage.is_none() && server.heap_limit.is_some() {
+        selection.end(part, "The limit is no longer known. To monitor this memory, set `physical_memory`.");
+        return false;
+    }
+    let is_measured = is_needed || is_open;
+    add(selection, Some(part), usage.filter(|_| is_measured));
+    is_measured
+}
+
 /// Returns whether the heap limit was configured, and is not derived from a container's limit. The server reports both alike.
 ///
 /// People choose round numbers, so the round one of the two limits is the configured one. In doubt, it is the container's.
 fn has_own_heap_limit(server: &ServerMemory, total: Option<f64>) -> bool {
     let Some((heap, container)) = server.heap_limit.zip(server.process) else { return false };
+    // A smaller total is the limit of the host source itself.
+    let total = total.filter(|total| *total >= heap);
     let is_multiple = |bytes: f64, unit: f64| (bytes - (bytes / unit).round() * unit).abs() <= PAGE;
     let units = [Some(1e6), Some(1024.0 * 1024.0), total.map(|total| total / 100.0)];
     let is_round = |bytes| units.into_iter().flatten().any(|unit| is_multiple(bytes, unit));
-    // A smaller total is the limit of the host source itself.
-    match total.filter(|total| *total >= heap) {
-        Some(total) => RECOMMENDED_HEAP.contains(&(heap / total)) || (is_round(heap) && !is_round(container.size)),
+    match total.map(|total| heap / total) {
+        Some(share) if is_round(container.size) => RECOMMENDED_HEAP.contains(&share),
+        Some(share) => NOMINAL_HEAP.contains(&share) || is_round(heap),
         // Any heap limit can be a percentage of the unknown total.
         None => !is_round(container.size),
     }

@@ -144,7 +144,7 @@ impl ServerVolume {
     }
 
     fn select(&mut self, usage: Usage, host: &BTreeMap<Name, HostVolume>, selection: &mut Selection<'_>) {
-        let is_measured = host.get(&self.name).is_some_and(|volume| volume.freshness.is_current(selection.now));
+        let is_measured = host.get(&self.name).is_some_and(|volume| selection.is_current(&volume.freshness));
         // The server reports no inodes, so its figures would resolve such an issue.
         let lacks_inodes = || issues(&self.name, selection).any(|issue| evidence(issue, INODE_USAGE).is_some());
         let is_due = !selection.is_waiting || issues(&self.name, selection).next().is_some();
@@ -168,7 +168,10 @@ fn find_twin<'a>(
     let is_twin = |(name, other): &(&Name, Usage)| {
         // Two volumes of one size have almost the same free space while they are almost empty.
         let tolerance = (own.size * 0.02).min(other.used * 0.1);
-        let agreements = [*name == path, (0.9..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
+        // Only the server counts reserved blocks. Over a tenth is rare, so the free space must then be almost equal.
+        let least_size = if distance(other) <= tolerance / 20.0 { 0.6 } else { 0.9 };
+        let agreements =
+            [*name == path, (least_size..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
         agreements.into_iter().filter(|agrees| *agrees).count() >= 2
     };
     others
