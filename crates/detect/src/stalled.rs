@@ -197,6 +197,7 @@ impl Stalled {
             if let Some(activity) = activity.flatten() {
                 left = self.services.update(&resource, activity);
                 consumer.state.has_stopped = Some(self.services.contains(&resource));
+                consumer.state.is_presumed = self.services.is_presumed(&resource);
             }
             consumer.state.add(sample);
             verdict
@@ -337,7 +338,7 @@ impl Detector for Stalled {
         for (resource, consumer) in self.consumers.states().filter(|(_, one)| one.has_stopped == Some(true)) {
             // The restored times leave out the pause.
             let since = consumer.subscription.progress.busy_since();
-            self.services.restore(resource, since.map(|since| since - to_ms(pause)), consumer.restored_activity());
+            self.services.restore(resource, since.map(|since| since - to_ms(pause)), consumer.is_presumed);
         }
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.restore_progress(of_subsystem, pause);

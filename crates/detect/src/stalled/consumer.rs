@@ -34,6 +34,9 @@ pub(super) struct Consumer {
     /// Whether the consumer of a subscription has stopped; `None` before the first round, and for a projection.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) has_stopped: Option<bool>,
+    /// Whether it may be healthy, so that the issues of its service do not list it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_presumed: bool,
 }
 
 /// The kinds of consumers.
@@ -112,15 +115,6 @@ impl State for Consumer {
 }
 
 impl Consumer {
-    /// Returns the activity of a subscription that had stopped before a restart.
-    pub(super) fn restored_activity(&self) -> Activity {
-        if self.subscription.progress.is_inconclusive(self.round.at) {
-            Activity::Inconclusive
-        } else {
-            Activity::Stopped
-        }
-    }
-
     /// Adds a sample. One of an earlier round is ignored.
     pub(super) fn add(&mut self, sample: &Sample) {
         if self.has_round && self.round.at == sample.at.timestamp_millis() {

@@ -47,7 +47,7 @@ enum Member {
     /// It is listed, but could not show its recovery now. So it keeps no issue open.
     Inconclusive(Name),
     /// It was inconclusive when the incident began, and may be healthy. No issue lists it, and it keeps none open.
-    Presumed(Name),
+    Presumed(Name, Activity),
     Open(OpenIssue),
 }
 
@@ -61,11 +61,11 @@ pub(super) struct OpenIssue {
 
 impl Member {
     fn joining(incident: Name, activity: Activity) -> Self {
-        if activity == Activity::Stopped { Self::Listed(incident) } else { Self::Presumed(incident) }
+        if activity == Activity::Stopped { Self::Listed(incident) } else { Self::Presumed(incident, activity) }
     }
 
     fn is_inconclusive(&self) -> bool {
-        matches!(self, Self::Inconclusive(_) | Self::Presumed(_))
+        matches!(self, Self::Inconclusive(_) | Self::Presumed(..))
     }
 
     fn incident(&self) -> Option<&Name> {
@@ -73,7 +73,7 @@ impl Member {
             Self::Pending(_) | Self::Alone => None,
             Self::Listed(incident)
             | Self::Inconclusive(incident)
-            | Self::Presumed(incident)
+            | Self::Presumed(incident, _)
             | Self::Open(OpenIssue { incident, .. }) => Some(incident),
         }
     }
@@ -90,12 +90,12 @@ impl Services {
         if has_stopped {
             let member = self.members.entry(subscription.clone()).or_insert(Member::Pending(activity));
             match member {
-                Member::Pending(last) => *last = activity,
+                Member::Pending(last) | Member::Presumed(_, last) => *last = activity,
                 Member::Listed(incident) if activity != Activity::Stopped => {
-                    *member = Member::Inconclusive(incident.clone())
+                    *member = Member::Inconclusive(incident.clone());
                 }
                 Member::Inconclusive(incident) if activity == Activity::Stopped => {
-                    *member = Member::Listed(incident.clone())
+                    *member = Member::Listed(incident.clone());
                 }
                 _ => {}
             }
@@ -113,6 +113,10 @@ impl Services {
         self.members.get(subscription).and_then(Member::incident).is_some()
     }
 
+    pub(super) fn is_presumed(&self, subscription: &Resource) -> bool {
+        matches!(self.members.get(subscription), Some(Member::Presumed(..) | Member::Pending(Activity::Inconclusive)))
+    }
+
     pub(super) fn resume(&mut self, issue: &IssueEvent) {
         let open = |incident| {
             Member::Open(OpenIssue {
@@ -126,7 +130,8 @@ impl Services {
     }
 
     /// Adds a stream that was stopped before a restart. It belongs to the first incident after `since`, in milliseconds.
-    pub(super) fn restore(&mut self, subscription: &Resource, since: Option<i64>, activity: Activity) {
+    pub(super) fn restore(&mut self, subscription: &Resource, since: Option<i64>, is_presumed: bool) {
+        let activity = if is_presumed { Activity::Inconclusive } else { Activity::Stopped };
         let incidents =
             self.group(subscription).into_iter().flatten().filter_map(|(_, member)| member.incident().cloned());
         let first = incidents.filter(|incident| start(incident) >= since.map(|since| since / 1_000)).min_by_key(start);
@@ -134,12 +139,15 @@ impl Services {
         self.members.entry(subscription.clone()).or_insert(member);
     }
 
-    /// Takes a presumed stream out of its incident if its stall has begun later, so that it sends its own alert.
+    /// Releases the presumed streams of an incident for the next one, if the stall of one of them has begun after its alert.
     pub(super) fn check_start(&mut self, subscription: &Resource, since: i64) {
-        if let Some(member) = self.members.get_mut(subscription)
-            && matches!(member, Member::Presumed(incident) if start(incident) < Some(since / 1_000))
-        {
-            *member = Member::Pending(Activity::Stopped);
+        let Some(Member::Presumed(incident, _)) = self.members.get(subscription).cloned() else { return };
+        if start(&incident) < Some(since / 1_000) {
+            for (_, member) in self.members_of(subscription, &incident) {
+                if let Member::Presumed(_, activity) = *member {
+                    *member = Member::Pending(activity);
+                }
+            }
         }
     }
 
@@ -206,7 +214,7 @@ impl Services {
             severity: details.severity,
             remedy: details.remedy.clone(),
         });
-        let listed = self.members_of(own, &incident).filter(|(_, member)| !matches!(member, Member::Presumed(_)));
+        let listed = self.members_of(own, &incident).filter(|(_, member)| !matches!(member, Member::Presumed(..)));
         let others = listed.map(|(other, _)| other).filter(|other| *other != own);
         describe(details, &others.collect::<Vec<_>>());
         finding.key = with_incident(finding.key.clone(), incident);

@@ -369,9 +369,20 @@ fn stream_with_one_parked_message_shares_the_alert_only_if_it_had_failed_already
         (|round| GroupDetails { buffered: round.saturating_sub(50), ..drained(0, round.min(1), 11) }, false),
     ];
     for (quiet, is_shared) in cases {
-        let findings = run_service(&mut subscription_detector(), 0..110, &[("busy", |_| BEHIND), ("quiet", quiet)]);
-        let first = &findings[0].key;
-        let second = findings.iter().find(|finding| finding.key.resource() != first.resource()).expect("two issues");
-        assert_eq!(saved(&second.key).incident == saved(first).incident, is_shared);
+        let streams: [(&str, Script); 3] = [("busy", |_| BEHIND), ("quiet", quiet), ("quiet too", quiet)];
+        let (mut detector, mut restarted) = (subscription_detector(), subscription_detector());
+        let mut findings = run_service(&mut detector, 0..60, &streams);
+        let mut issue =
+            open_issue("subscription-stalled", findings[0].key.resource().clone(), details(&findings[0]).clone());
+        issue.key = findings[0].key.clone();
+        observe(&mut restarted, &issue.into());
+        restarted.restore_progress(&detector.save_progress().expect("progress"), Duration::ZERO);
+        findings.extend(run_service(&mut restarted, 60..110, &streams));
+        let [first, second, third] = streams.map(|(stream, _)| {
+            let is_own =
+                |finding: &&Finding| finding.key.resource().part.as_ref().is_some_and(|part| part.ends_with(stream));
+            saved(&findings.iter().find(is_own).expect("an issue").key).incident.clone().expect("an incident")
+        });
+        assert_eq!((first == second, second == third), (is_shared, true));
     }
 }
