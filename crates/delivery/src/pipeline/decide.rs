@@ -57,7 +57,7 @@ pub(super) enum Urgency {
     /// A critical member that has ended and returned, while the destination has kept showing it as critical.
     Returned,
     Critical,
-    /// A critical member, while none of those that the destination shows still fires.
+    /// A critical member, while none of those that the destination shows is still critical.
     Alone,
 }
 
@@ -175,7 +175,8 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
         (_, false) => (Purpose::AnnounceMember, limits.critical_interval),
         (_, true) if limits.keeps_incident => (Purpose::RaiseMember, limits.critical_interval),
         (Urgency::Returned, true) => (Purpose::RaiseMember, limits.update_interval),
-        (Urgency::Critical | Urgency::Alone, true) => (Purpose::AddCritical, limits.critical_interval),
+        (Urgency::Alone, true) => (Purpose::RaiseMember, limits.critical_interval),
+        (Urgency::Critical, true) => (Purpose::AddCritical, limits.critical_interval),
     };
     let mut at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
     if purpose != Purpose::AnnounceMember {

@@ -287,8 +287,9 @@ impl Group {
         {
             urgency = urgency.max(next);
         }
-        let fires = |(member, _)| self.members.find_firing(member).is_some();
-        if urgency == Urgency::Critical && !self.listings.in_event(received).any(fires) {
+        let is_critical =
+            |(member, _)| self.members.find_firing(member).is_some_and(|it| it.severity == Severity::Critical);
+        if urgency == Urgency::Critical && !self.listings.in_event(received).any(is_critical) {
             urgency = Urgency::Alone;
         }
         Some(News::Member { urgency, deadline })

@@ -90,18 +90,21 @@ async fn wait_between_replacements_doubles_and_resets() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn doubled_wait_ends_with_the_last_member_that_the_pager_shows() {
+async fn doubled_wait_ends_with_the_last_critical_member_that_the_pager_shows() {
     let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
     let router =
         run(world.router().with_steady_issues(false).with_integration(with_settings("pager", &pager, grouped()))).await;
     for node in ["a", "b", "c", "d"] {
         raise(&router, node, Severity::Critical).await;
+        raise(&router, "minor", Severity::Warning).await;
         wait(65).await;
     }
     for node in ["a", "b", "c"] {
         clear(&router, node).await;
     }
-    assert_eq!(timeline(&pager, start)[1..], [1, 3, 4].map(|minute| format!("{minute} higher_severity")));
+    raise(&router, "e", Severity::Critical).await;
+    wait(61).await;
+    assert_eq!(timeline(&pager, start)[1..], [1, 3, 4, 5].map(|minute| format!("{minute} higher_severity")));
 }
 
 #[tokio::test(start_paused = true)]
