@@ -344,8 +344,9 @@ impl Plan {
             .fold(router, |router, (resource, labels)| router.with_labels(resource.clone(), labels.clone()));
         let agents = self.sources.iter().filter(|one| one.has_node_agents);
         let router = router.with_measured(agents.flat_map(|one| one.measured.iter().cloned()));
-        let hosts = self.sources.iter().filter(|one| !one.measured.is_empty());
-        let router = router.with_host_interval(hosts.filter_map(|one| one.measure_interval).max().unwrap_or_default());
+        let router = self.sources.iter().fold(router, |router, one| {
+            router.with_host_interval(&one.measured, one.measure_interval.unwrap_or_default())
+        });
         let router =
             self.sources.into_iter().fold(router, |router, one| router.with_polled_source(one.source, one.resources));
         self.integrations.into_iter().fold(router, |router, one| router.with_integration(one.integration))

@@ -58,7 +58,7 @@ pub struct RouterBuilder {
     pub(crate) alerts: AlertSettings,
     pub(crate) alert_source: Option<Name>,
     pub(crate) measured: Vec<Resource>,
-    pub(crate) host_interval: Duration,
+    pub(crate) host_intervals: Vec<(Resource, Duration)>,
     /// The kinds that count for the coverage.
     pub(crate) enabled_kinds: Vec<Name>,
     pub(crate) detector_settings: BTreeMap<String, u32>,
@@ -98,7 +98,7 @@ impl Default for RouterBuilder {
             alerts: AlertSettings::default(),
             alert_source: None,
             measured: Vec::new(),
-            host_interval: Duration::ZERO,
+            host_intervals: Vec::new(),
             enabled_kinds: Vec::new(),
             detector_settings: BTreeMap::new(),
             inhibit_rules: Vec::new(),
@@ -177,10 +177,10 @@ impl RouterBuilder {
         self
     }
 
-    /// Sets the longest interval of the host sources. After a start, the figures of a server do not replace them any sooner.
+    /// Sets the interval of a host source. After a start, the figures of a server do not replace it any sooner.
     #[doc(hidden)]
-    pub fn with_host_interval(mut self, interval: Duration) -> Self {
-        self.host_interval = interval;
+    pub fn with_host_interval(mut self, nodes: &[Resource], interval: Duration) -> Self {
+        self.host_intervals.extend(nodes.iter().map(|node| (node.clone(), interval)));
         self
     }
 

@@ -143,7 +143,7 @@ impl Issues {
             detected: Arc::clone(&handle.detected),
             findings: Vec::new(),
             ratios: Ratios::standard(),
-            fallback: Fallback::new(parts.host_interval),
+            fallback: Fallback::new(std::mem::take(&mut parts.host_intervals)),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),

@@ -127,7 +127,7 @@ async fn full_volume_opens_one_issue_that_outlasts_restarts_and_the_host_source(
     for (host, part) in [
         (("/data", same), "/data"),
         (("/mnt/db", same), "/mnt/db"),
-        (("/mnt/db", Some(usage(77.0, 80.0))), "/mnt/db"),
+        (("/mnt/db", Some(usage(82.0, 85.0))), "/mnt/db"),
         (("/", other), "/data"),
         (("/data", None), "/data"),
         (("/data", other), "/data (database)"),
@@ -374,7 +374,8 @@ async fn recommended_heap_limit_is_no_container_if_the_host_source_sees_less_mem
 async fn slow_host_source_is_replaced_only_when_it_is_overdue() {
     let mut node = Node::new(10.0, &[]).await;
     node.router.stop().await;
-    node.router = run(node.received.router(&node.world).with_host_interval(Duration::from_mins(2))).await;
+    node.router =
+        run(node.received.router(&node.world).with_host_interval(&[resource("a")], Duration::from_mins(2))).await;
     (node.server().cores, node.server().load[0]) = (Some(2.0), Some(40.0));
     for _ in 0..2 {
         node.is_host_up = false;
@@ -384,4 +385,15 @@ async fn slow_host_source_is_replaced_only_when_it_is_overdue() {
     }
     node.is_host_up = false;
     assert_eq!(node.pass(4).await, ["+core-load"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn mapped_files_open_no_issue_when_the_host_source_dies() {
+    let mut node = Node::new(10.0, &[]).await;
+    node.server().memory = container(15.3, 16.0);
+    node.pass(1).await;
+    node.is_host_up = false;
+    assert_eq!(node.pass(2).await, NONE);
+    node.server().memory.free = Some(0.2 * GIB);
+    assert_eq!(node.pass(1).await, ["+memory-usage"]);
 }

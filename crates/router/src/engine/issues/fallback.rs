@@ -29,8 +29,8 @@ const CORES: &str = "system.cpu.physical.count";
 /// The nodes that have both a host source and the figures of their server.
 pub(super) struct Fallback {
     nodes: HashMap<Resource, Node>,
-    /// The time after which a host source is overdue, until its samples have shown its interval.
-    first_timeout: TimeDelta,
+    /// The configured interval of each node's host source.
+    host_intervals: HashMap<Resource, Duration>,
 }
 
 #[derive(Default)]
@@ -78,7 +78,7 @@ impl Issues {
             carrier,
             ledger: &self.ledger,
             now,
-            first_timeout: self.fallback.first_timeout,
+            first_timeout: self.fallback.first_timeout(&carrier.resource),
             is_waiting: false,
             has_host: false,
             signals: Vec::new(),
@@ -98,9 +98,14 @@ impl Issues {
 }
 
 impl Fallback {
-    pub(super) fn new(host_interval: Duration) -> Self {
-        let timeout = TimeDelta::from_std(host_interval.saturating_mul(3) / 2).unwrap_or(TimeDelta::MAX);
-        Self { nodes: HashMap::default(), first_timeout: timeout.max(CURRENT) }
+    pub(super) fn new(host_intervals: Vec<(Resource, Duration)>) -> Self {
+        Self { nodes: HashMap::default(), host_intervals: host_intervals.into_iter().collect() }
+    }
+
+    /// Returns the time after which a host source is overdue, until its samples have shown its interval.
+    fn first_timeout(&self, node: &Resource) -> TimeDelta {
+        let interval = self.host_intervals.get(node).copied().unwrap_or_default();
+        TimeDelta::from_std(interval.saturating_mul(3) / 2).unwrap_or(TimeDelta::MAX).max(CURRENT)
     }
 
     /// Records a sample of a host source.
@@ -114,7 +119,7 @@ impl Fallback {
             (CORES, None) => node.cores = Some(sample.value()),
             ("system.load.1m", None) => node.load.renew(now()),
             (memory::TOTAL, None) => node.memory.total = Some(sample.value()),
-            (memory::USED, None) => node.memory.used.renew(now()),
+            (memory::USED, None) => node.memory.observe(sample.value(), now()),
             (volumes::SIZE | volumes::USED, Some(path)) => node.volumes.observe(path, sample, now()),
             _ => {}
         }
@@ -158,7 +163,7 @@ impl Fallback {
         }
         node.figures.renew(now);
         selection.has_host = node.waiting_since.is_none();
-        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < self.first_timeout);
+        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < selection.first_timeout);
         if !selection.is_waiting && (node.cores.is_none() || !selection.is_current(&node.load)) {
             let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
             for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {

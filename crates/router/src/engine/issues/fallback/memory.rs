@@ -1,5 +1,6 @@
 //! Selects the memory figures of a server that the host source does not measure.
 
+use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{ServerMemory, Usage};
 
 use super::{Freshness, Selection, evidence};
@@ -23,12 +24,24 @@ const PAGE: f64 = 4096.0;
 pub(super) struct Memory {
     pub(super) total: Option<f64>,
     pub(super) used: Freshness,
+    /// The used bytes, until they are compared with the server's figures.
+    new_used: Option<f64>,
+    /// Whether the server's process was larger than all used memory, because it includes mapped files.
+    has_mapped_files: bool,
     /// Whether the server's figures have replaced it since its last measurement.
     is_replaced: bool,
 }
 
 impl Memory {
+    pub(super) fn observe(&mut self, used: f64, now: DateTime<Utc>) {
+        self.used.renew(now);
+        self.new_used = Some(used);
+    }
+
     pub(super) fn select(&mut self, server: &ServerMemory, selection: &mut Selection<'_>) {
+        if let Some((used, process)) = self.new_used.take().zip(server.process) {
+            self.has_mapped_files = process.used > used + process.size * TOLERANCE;
+        }
         let total = self.total.or_else(|| evidence(selection.issue(KIND, None)?, TOTAL));
         let differs = |size: f64| total.is_some_and(|total| (size - total).abs() > total * TOLERANCE);
         let is_heap_only = server.is_limit_assumed && has_own_heap_limit(server, total);
@@ -47,8 +60,10 @@ impl Memory {
             return;
         }
         // The host source's total is more reliable than a configured one, and newer servers report none.
-        let machine =
-            total.or(estimate).and_then(with_size).filter(|usage| usage.used > 0.0 && (has_part || !is_limited));
+        let machine = total
+            .or(estimate)
+            .and_then(with_size)
+            .filter(|usage| usage.used > 0.0 && (has_part || !is_limited || self.has_mapped_files));
         let own = server.usage.filter(|_| !has_part && is_limited == server.is_limited);
         if let Some(usage) = machine.or(own) {
             self.replace(usage, selection);

@@ -17,6 +17,8 @@ const KINDS: [&str; 2] = ["disk-usage", DiskFullSoon::KIND];
 const MISMATCHES: u8 = 3;
 /// The share of its size by which the free space of one volume can differ between the two sources.
 const MAX_DISTANCE: f64 = 0.05;
+/// The host source's size of a volume, as a share of the server's. Only the server counts the reserved blocks.
+const SAME_SIZE: std::ops::RangeInclusive<f64> = 0.8..=1.01;
 
 #[derive(Default)]
 pub(super) struct Volumes {
@@ -168,10 +170,7 @@ fn find_twin<'a>(
     let is_twin = |(name, other): &(&Name, Usage)| {
         // Two volumes of one size have almost the same free space while they are almost empty.
         let tolerance = (own.size * 0.02).min(other.used * 0.1);
-        // Only the server counts reserved blocks. Over a tenth is rare, so the free space must then be almost equal.
-        let least_size = if distance(other) <= tolerance / 20.0 { 0.6 } else { 0.9 };
-        let agreements =
-            [*name == path, (least_size..=1.01).contains(&(other.size / own.size)), distance(other) <= tolerance];
+        let agreements = [*name == path, SAME_SIZE.contains(&(other.size / own.size)), distance(other) <= tolerance];
         agreements.into_iter().filter(|agrees| *agrees).count() >= 2
     };
     others
