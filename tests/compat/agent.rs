@@ -163,6 +163,19 @@ fn accepts_the_configuration_files_of_85abf3e0() {
     assert_eq!(check_samples("85abf3e0", &[("node-token", "s3cret-of-the-nodes")], &variables), 16);
 }
 
+#[test]
+fn accepts_the_configuration_files_of_2f3901ca() {
+    let secrets = [
+        ("aws-key-id", "AKIA0123456789ABCDEF"),
+        ("aws-secret", "0123456789/0123456789+0123456789"),
+        ("kurrentdb-password", "changeit"),
+        ("pushover-token", "s3cret"),
+        ("pushover-user", "s3cret"),
+        ("read-model-url", "postgres://tidegate:s3cret@db1.example/orders"),
+    ];
+    assert_eq!(check_samples("2f3901ca", &secrets, &[]), 9);
+}
+
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
 fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");

@@ -38,6 +38,9 @@ mod builders;
 #[path = "programs/0702b26b/mod.rs"]
 mod commit_0702b26b;
 #[cfg(test)]
+#[path = "programs/2f3901ca/mod.rs"]
+mod commit_2f3901ca;
+#[cfg(test)]
 #[path = "programs/367728cf/platform/src/main.rs"]
 mod commit_367728cf;
 #[cfg(test)]

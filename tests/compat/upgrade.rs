@@ -23,6 +23,7 @@ use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 mod client;
 mod commit_0702b26b;
 mod commit_232e2cba;
+mod commit_2f3901ca;
 mod commit_367728cf;
 mod commit_85464003;
 mod commit_85abf3e0;
@@ -58,7 +59,11 @@ impl Upgrade {
     async fn from_commit(commit: &str) -> Self {
         let turn = PORTS.lock().await;
         let listener = bind(WEBHOOK_PORT).await;
-        let webhook = Server::start(|_| server::text(200, "")).await;
+        let webhook = Server::start(|request| match request.uri().path() {
+            "/v2/enqueue" => server::json(202, &json!({ "status": "success", "message": "Event processed" })),
+            _ => server::text(200, ""),
+        })
+        .await;
         let mut forwarding = JoinSet::new();
         forwarding.spawn(forward(listener, webhook.address()));
         let mut listeners = Vec::new();
