@@ -130,7 +130,8 @@ impl Profile {
         self
     }
 
-    /// Declares that the service only records events, such as a log. It cannot report the failure of another integration.
+    /// Declares that the service only records events, such as a log. It cannot report the failure of another integration,
+    /// and is no step of an escalation.
     pub fn for_log_service(mut self) -> Self {
         self.is_log_service = true;
         self
@@ -329,14 +330,15 @@ impl Profile {
         self.has_mute_notes && self.updates == Updates::Edit
     }
 
-    /// Sets whether a pager replaces the incident of a group only if someone has acknowledged it.
     #[doc(hidden)]
+    #[deprecated(since = "0.1.6", note = "it has no effect; remove the call")]
     pub fn with_acknowledgement_checks(mut self, checks: bool) -> Self {
         self.checks_acknowledgements = checks;
         self
     }
 
     #[doc(hidden)]
+    #[deprecated(since = "0.1.6", note = "the router does not read it")]
     pub fn checks_acknowledgements(&self) -> bool {
         self.checks_acknowledgements
     }

@@ -42,23 +42,12 @@ pub(super) enum Situation {
 pub(super) enum News {
     /// A member has joined.
     Member {
-        urgency: Urgency,
+        is_critical: bool,
         /// The latest time for its message, so that it comes before the next step.
         deadline: Option<DateTime<Utc>>,
     },
     /// A member is more severe than the destination shows.
     Rise,
-}
-
-/// The kinds of new members, the most urgent last.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Urgency {
-    BelowCritical,
-    /// A critical member that has ended and returned, while the destination has kept showing it as critical.
-    Returned,
-    Critical,
-    /// A critical member, while none of those that the destination shows is still critical.
-    Alone,
 }
 
 /// The properties of the destination that matter for a decision.
@@ -69,8 +58,6 @@ pub(super) struct Limits {
     critical_interval: Duration,
     can_edit: bool,
     is_pager: bool,
-    /// Whether a new member leaves an unacknowledged incident open.
-    keeps_incident: bool,
 }
 
 /// The next delivery, and when it is due. That can be in the past.
@@ -92,7 +79,6 @@ impl Limits {
             critical_interval: configured.unwrap_or(update_interval.min(RISE_INTERVAL)),
             can_edit: profile.can_edit(),
             is_pager: profile.keeps() == Keeps::Alerts,
-            keeps_incident: profile.checks_acknowledgements(),
         }
     }
 }
@@ -166,26 +152,15 @@ pub(super) fn decide(
 /// Returns the message about a change of the members.
 fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
     let next_rise = received.raised_at.map_or(now, |at| after(at, RISE_INTERVAL, now));
-    let News::Member { urgency, deadline } = news else {
+    let News::Member { is_critical, deadline } = news else {
         return Decision { purpose: Purpose::RaiseMember, at: next_rise };
     };
+    let interval = if is_critical { limits.critical_interval } else { limits.update_interval };
+    let at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
     // A pager may have an acknowledgement that tidegate cannot see.
-    let (purpose, interval) = match (urgency, limits.is_pager) {
-        (Urgency::BelowCritical, _) => (Purpose::AnnounceMember, limits.update_interval),
-        (_, false) => (Purpose::AnnounceMember, limits.critical_interval),
-        (_, true) if limits.keeps_incident => (Purpose::RaiseMember, limits.critical_interval),
-        (Urgency::Returned, true) => (Purpose::RaiseMember, limits.update_interval),
-        (Urgency::Alone, true) => (Purpose::RaiseMember, limits.critical_interval),
-        (Urgency::Critical, true) => (Purpose::AddCritical, limits.critical_interval),
-    };
-    let mut at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
-    if purpose != Purpose::AnnounceMember {
-        // Each replacement of the incident restarts the pager's own escalation.
-        let replacements = if urgency == Urgency::Alone { 0 } else { received.replacements };
-        let doubled = RISE_INTERVAL.saturating_mul(2_u32.saturating_pow(replacements.into()));
-        let pause = doubled.min(timing.group_interval.unwrap_or(limits.update_interval));
-        at = at.max(next_rise).max(received.raised_at.map_or(now, |last| after(last, pause, now)));
-    }
+    let must_page = is_critical && limits.is_pager;
+    let (purpose, at) =
+        if must_page { (Purpose::RaiseMember, at.max(next_rise)) } else { (Purpose::AnnounceMember, at) };
     Decision { purpose, at: by_deadline(at, deadline) }
 }
 

@@ -11,7 +11,7 @@ use tidegate_event::internal::{Addressee, ProblemTimes, map_times, saved, set_ti
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
 
 use super::decide::{
-    Decision, News, Situation, Urgency, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due,
+    Decision, News, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due,
 };
 use super::ends::Ends;
 use super::group_text::Capacity;
@@ -276,23 +276,9 @@ impl Group {
         if self.listings.has_rise(&self.members, received) {
             return Some(News::Rise);
         }
-        let mut urgencies = self.listings.new_members(&self.members, received).map(|member| match member.severity {
-            Severity::Critical if self.listings.still_shows(member, received) => Urgency::Returned,
-            Severity::Critical => Urgency::Critical,
-            _ => Urgency::BelowCritical,
-        });
-        let mut urgency = urgencies.next()?;
-        while urgency < Urgency::Critical
-            && let Some(next) = urgencies.next()
-        {
-            urgency = urgency.max(next);
-        }
-        let is_critical =
-            |(member, _)| self.members.find_firing(member).is_some_and(|it| it.severity == Severity::Critical);
-        if urgency == Urgency::Critical && !self.listings.in_event(received).any(is_critical) {
-            urgency = Urgency::Alone;
-        }
-        Some(News::Member { urgency, deadline })
+        let mut new = self.listings.new_members(&self.members, received).peekable();
+        new.peek()?;
+        Some(News::Member { is_critical: new.any(|member| member.severity == Severity::Critical), deadline })
     }
 
     /// Returns the response to the members of the last event, which are all held.

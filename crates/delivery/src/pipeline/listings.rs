@@ -23,9 +23,6 @@ pub(super) struct Listing {
     pub(super) group: EpisodeId,
     pub(super) member: EpisodeId,
     pub(super) since: u32,
-    /// The value of `since` before the listing has expired.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    former_since: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) until: Option<u32>,
     /// The severity of the member in the last of these events. Earlier versions did not save it.
@@ -55,7 +52,6 @@ impl Listing {
             group,
             member,
             since,
-            former_since: None,
             until: None,
             severity: None,
             previous: None,
@@ -191,7 +187,7 @@ impl Listings {
     /// Makes a member new if it fires. It stays in the group.
     pub(super) fn expire(&mut self, member: &IssueKey) -> Option<Change> {
         let listing = self.all.get_mut(member)?;
-        listing.former_since.get_or_insert(std::mem::replace(&mut listing.since, EXPIRED));
+        listing.since = EXPIRED;
         Some(listing.save())
     }
 
@@ -204,12 +200,6 @@ impl Listings {
     /// Returns whether the event `sequence` lists a member.
     pub(super) fn lists(&self, member: &IssueKey, sequence: u32) -> bool {
         self.all.get(member).is_some_and(|listing| listing.is_in(sequence))
-    }
-
-    /// Returns whether the event `sequence` shows an earlier episode of a member as firing, with the same severity.
-    pub(super) fn still_shows(&self, member: &IssueEvent, sequence: u32) -> bool {
-        let shown = |listing: &Listing| Listing { since: listing.former_since?, ..*listing }.severity_in(sequence);
-        self.all.get(&member.key).and_then(shown) == Some(member.severity)
     }
 
     /// Returns the members that the event `sequence` lists.

@@ -70,62 +70,38 @@ async fn rises_of_members_share_one_message_a_minute_also_after_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn wait_between_replacements_doubles_and_resets() {
-    let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
+async fn each_critical_member_of_a_rolling_failure_pages_within_a_minute() {
+    let (world, pager) = (World::new(), slow_pager());
     let builder = || world.router().with_integration(with_settings("pager", &pager, grouped()));
     let mut router = run(builder()).await;
-    for node in (0..30).chain(48..52) {
-        tokio::time::sleep_until(start + Duration::from_secs(30 * node)).await;
+    raise(&router, "minor", Severity::Warning).await;
+    for node in 0..16 {
+        let pages = pager.accepted().len();
         raise(&router, &node.to_string(), Severity::Critical).await;
         if node == 8 {
             router.crash().await;
             router = run(builder()).await;
         }
+        wait(60).await;
+        assert!(pager.accepted().len() > pages, "node {node}");
+        assert!(node == 0 || last(&pager).notice() == Some(Notice::HigherSeverity), "node {node}");
     }
-    wait(60).await;
-    assert_eq!(
-        timeline(&pager, start)[1..],
-        [1, 3, 7, 12, 17, 24, 26].map(|minute| format!("{minute} higher_severity"))
-    );
 }
 
 #[tokio::test(start_paused = true)]
-async fn doubled_wait_ends_with_the_last_critical_member_that_the_pager_shows() {
+async fn returning_critical_member_pages_within_a_minute() {
     let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
     let router =
         run(world.router().with_steady_issues(false).with_integration(with_settings("pager", &pager, grouped()))).await;
-    for node in ["a", "b", "c", "d"] {
-        raise(&router, node, Severity::Critical).await;
-        raise(&router, "minor", Severity::Warning).await;
-        wait(65).await;
+    raise(&router, "outage", Severity::Critical).await;
+    wait(70).await;
+    for _ in 0..3 {
+        raise(&router, "disk", Severity::Warning).await;
+        clear(&router, "outage").await;
+        raise(&router, "outage", Severity::Critical).await;
+        wait(58).await;
     }
-    for node in ["a", "b", "c"] {
-        clear(&router, node).await;
-    }
-    raise(&router, "e", Severity::Critical).await;
-    wait(61).await;
-    assert_eq!(timeline(&pager, start)[1..], [1, 3, 4, 5].map(|minute| format!("{minute} higher_severity")));
-}
-
-#[tokio::test(start_paused = true)]
-async fn returning_member_waits_for_the_update_interval_and_delays_no_other() {
-    for (joins_at, expected) in [(120, &[2][..]), (310, &[5, 6])] {
-        let (world, pager, start) = (World::new(), slow_pager(), Instant::now());
-        let settings = grouped().with_group_wait(Duration::from_secs(5));
-        let router =
-            run(world.router().with_steady_issues(false).with_integration(with_settings("pager", &pager, settings)))
-                .await;
-        raise(&router, "a", Severity::Critical).await;
-        raise(&router, "b", Severity::Critical).await;
-        wait(10).await;
-        clear(&router, "b").await;
-        raise(&router, "b", Severity::Critical).await;
-        wait(joins_at).await;
-        raise(&router, "c", Severity::Critical).await;
-        skip(600).await;
-        let expected: Vec<_> = expected.iter().map(|minute| format!("{minute} higher_severity")).collect();
-        assert_eq!(timeline(&pager, start)[1..], expected);
-    }
+    assert_eq!(timeline(&pager, start), ["0 open", "1 higher_severity", "2 higher_severity", "3 higher_severity"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -461,42 +437,6 @@ async fn lower_severity_applies_at_once_only_after_its_settings_have_changed() {
         }
         wait(1).await;
         assert_eq!(router.handle.snapshot().await.expect("it runs").issues[0].severity, expected);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn replacing_an_acknowledged_incident_does_not_double_the_wait() {
-    let (world, pager) = (World::new(), slow_pager());
-    let router = run(world.router().with_integration(with_settings("pager", &pager, grouped()))).await;
-    raise(&router, "a", Severity::Critical).await;
-    for node in ["b", "c", "d"] {
-        let given = tidegate_event::Acknowledgement::new("anna", world.now());
-        router.handle.acknowledge(crate::alerts::last(&pager).episode, given).await.expect("an open group");
-        wait(5).await;
-        raise(&router, node, Severity::Critical).await;
-    }
-    let before = pager.accepted().len();
-    raise(&router, "e", Severity::Critical).await;
-    wait(61).await;
-    assert_eq!(pager.accepted().len(), before + 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn wait_does_not_double_after_rises_or_if_the_incident_stays_open() {
-    for has_rises in [true, false] {
-        let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
-        let (world, pager) = (World::new(), MockSink::with(profile.with_acknowledgement_checks(!has_rises)));
-        let settings = grouped().with_group_wait(Duration::from_secs(10));
-        let router = run(world.router().with_integration(with_settings("pager", &pager, settings))).await;
-        raise(&router, "a", Severity::Critical).await;
-        for node in ["b", "c", "d"].into_iter().filter(|_| has_rises) {
-            raise(&router, node, Severity::Warning).await;
-        }
-        for node in ["b", "c", "d", "e"] {
-            wait(70).await;
-            raise(&router, node, Severity::Critical).await;
-        }
-        assert_eq!(pager.accepted().len(), 5, "{has_rises}");
     }
 }
 

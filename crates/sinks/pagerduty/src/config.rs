@@ -91,7 +91,6 @@ impl PagerDutyConfig {
         }
         let region = self.region.unwrap_or_default();
         let routing_key = self.routing_key.ok_or_else(missing_routing_key)?;
-        let rest = rest.build(region)?;
         let profile = Profile::new(format!("pagerduty:{region}"))
             .with_secret_address(&routing_key)
             .with_kinds([EventKind::Issue].into())
@@ -99,10 +98,9 @@ impl PagerDutyConfig {
             .with_rate(Rate::new(CALLS.0, CALLS.1))
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
             .with_deduplication()
-            .with_acknowledgement_checks(rest.is_some())
             .with_keeps(Keeps::Alerts);
         let endpoint = self.endpoint.unwrap_or_else(|| region.endpoint().to_owned());
-        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest))
+        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest.build(region)?))
     }
 
     pub(crate) fn sink(self, rest: RestConfig) -> Result<PagerDutySink, SettingError> {

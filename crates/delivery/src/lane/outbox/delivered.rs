@@ -1,17 +1,15 @@
 //! What a destination has.
 
 use std::borrow::Cow;
-use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{Circumstances, saved, with_agent, with_saved};
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity, time};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
 use crate::handover::Address;
-use crate::lane::{Purpose, hash};
-use crate::later;
+use crate::lane::hash;
 
 /// What the destination has of an episode. It is saved.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -45,9 +43,6 @@ pub(crate) struct Delivered {
     /// The time of the last accepted event that notified people of a higher severity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) raised_at: Option<DateTime<Utc>>,
-    /// The number of consecutive replacements of a pager's incident for new members.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) replacements: Option<u8>,
     /// The note about a mute in the last accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) mute: Option<Fingerprint>,
@@ -115,7 +110,6 @@ pub(crate) struct Received {
     pub(crate) notified_at: DateTime<Utc>,
     /// When it accepted the last higher severity.
     pub(crate) raised_at: Option<DateTime<Utc>>,
-    pub(crate) replacements: u8,
     pub(crate) acknowledgement: Option<Fingerprint>,
     pub(crate) mute: Option<Fingerprint>,
     pub(crate) is_recovered: bool,
@@ -141,21 +135,6 @@ impl Delivered {
     /// Returns the stream whose alert this one continues.
     pub(crate) fn first_key(&self) -> Option<&IssueKey> {
         self.continues.as_ref()?.key.as_ref()
-    }
-
-    /// Records an accepted event, if it has notified people of a higher severity. `interval`: the sink's update interval.
-    pub(super) fn record_rise(&mut self, purpose: Option<Purpose>, interval: Duration, at: DateTime<Utc>) {
-        /// A replacement that has waited for the whole interval arrives a little after its end.
-        const MARGIN: Duration = Duration::from_secs(30);
-        let follows = self.raised_at.is_some_and(|last| at <= later(last, interval.saturating_add(MARGIN)));
-        self.replacements = match purpose {
-            // An acknowledged incident has no escalation to interrupt.
-            Some(Purpose::AddCritical) if self.acknowledgement.is_some() => None,
-            Some(Purpose::AddCritical) => Some(self.replacements.filter(|_| follows).unwrap_or(0).saturating_add(1)),
-            Some(Purpose::RaiseSeverity | Purpose::RaiseMember) => None,
-            _ => return,
-        };
-        self.raised_at = Some(time::truncate(at));
     }
 
     /// Lets the episode of `next` continue the alert after the event `last`.
@@ -193,7 +172,6 @@ impl Delivered {
             at,
             notified_at,
             raised_at,
-            replacements: self.replacements.unwrap_or(0),
             acknowledgement,
             mute,
             is_recovered,
@@ -212,7 +190,6 @@ impl Received {
             at,
             notified_at: at,
             raised_at: None,
-            replacements: 0,
             acknowledgement,
             mute: None,
             is_recovered: issue.is_recovered(),

@@ -251,10 +251,7 @@ impl Entry {
             Some(_) if waiting.is_replay() => {
                 // As an edit, a rise or a new member would not count as a page.
                 let is_news = |plan: &Plan| {
-                    matches!(
-                        plan.purpose,
-                        Purpose::RaiseSeverity | Purpose::RaiseMember | Purpose::AddCritical | Purpose::AnnounceMember
-                    )
+                    matches!(plan.purpose, Purpose::RaiseSeverity | Purpose::RaiseMember | Purpose::AnnounceMember)
                 };
                 waiting.plan.filter(is_news).or(Some(Plan::at_once(Purpose::Edit)))
             }

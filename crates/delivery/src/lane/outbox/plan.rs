@@ -16,10 +16,8 @@ pub(crate) enum Purpose {
     /// The first message to an integration with `escalate_after`.
     Escalate,
     RaiseSeverity,
-    /// A member has become more severe, or a critical one has returned to the group of a pager.
+    /// A member has become more severe, or a critical one has joined the group of a pager.
     RaiseMember,
-    /// A critical member has joined the group of a pager.
-    AddCritical,
     AnnounceMember,
     Remind,
     Edit,
@@ -44,7 +42,7 @@ impl Purpose {
 
     pub(super) fn notice(self) -> Option<Notice> {
         match self {
-            Self::RaiseMember | Self::AddCritical => Some(Notice::HigherSeverity),
+            Self::RaiseMember => Some(Notice::HigherSeverity),
             Self::AnnounceMember => Some(Notice::NewAlert),
             Self::Remind => Some(Notice::Reminder),
             Self::Open

@@ -131,7 +131,6 @@ impl Entry {
             | Purpose::Escalate
             | Purpose::RaiseSeverity
             | Purpose::RaiseMember
-            | Purpose::AddCritical
             | Purpose::AnnounceMember
             | Purpose::Remind => true,
             Purpose::ShowResponse | Purpose::Move => false,

@@ -132,7 +132,9 @@ impl Outbox {
         }
         let is_edit = ended.purpose() == Some(Purpose::Edit);
         delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
-        delivered.record_rise(ended.purpose(), self.profile.update_interval(), ended.at);
+        if matches!(ended.purpose(), Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
+            delivered.raised_at = Some(time::truncate(ended.at));
+        }
         delivered.mute = None;
         delivered.is_seen = true;
         delivered.is_in_doubt = false;
