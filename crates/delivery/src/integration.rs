@@ -3,7 +3,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
-use tidegate_sink::{EventKinds, Profile, Sink, SinkError};
+use tidegate_sink::{EventKinds, Keeps, Profile, Sink, SinkError};
 
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
@@ -21,6 +21,28 @@ pub enum AddressInputs {
     Labels(BTreeSet<Name>),
     /// A template may read any label.
     AllLabels,
+}
+
+/// Selects the integrations that count as recipients of an alert. Only these can change when people are paged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum RecipientFilter {
+    /// Those that alert people. Next to a chat or a pager, a log service is no recipient.
+    People,
+    /// All of them, because none alerts people, as in a trial with the console.
+    All,
+}
+
+impl RecipientFilter {
+    /// Returns the filter for a router with these integrations.
+    pub fn of<'a>(integrations: impl IntoIterator<Item = &'a Integration>) -> Self {
+        if integrations.into_iter().any(Integration::alerts_people) { Self::People } else { Self::All }
+    }
+
+    /// Returns whether an alert has a recipient if this integration selects it.
+    pub fn includes(self, integration: &Integration) -> bool {
+        self == Self::All || integration.alerts_people()
+    }
 }
 
 /// A sink with its name, subscription and policy.
@@ -168,6 +190,12 @@ impl Integration {
         !self.profile().is_log_service()
             && !self.subscription.is_muted()
             && self.event_kinds().contains(EventKind::Issue)
+    }
+
+    /// Returns whether it opens incidents that page people. A service for metrics also keeps alerts, but pages nobody.
+    #[doc(hidden)]
+    pub fn is_pager(&self) -> bool {
+        self.alerts_people() && self.profile().keeps() == Keeps::Alerts
     }
 
     /// Returns whether its router shares its state with other machines.

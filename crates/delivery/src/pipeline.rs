@@ -60,6 +60,7 @@ pub(crate) use singles::Singles;
 pub use state::RecipientState;
 pub(crate) use thread::Placement;
 
+use crate::routing::RecipientFilter;
 use crate::{AlertLane, InhibitRule, Inhibitions, Mute, sooner};
 use chains::Chains;
 use escalations::{Escalation, Step};
@@ -135,10 +136,11 @@ impl Pipeline {
         // One for each recipient.
         let mut paths = Vec::new();
         let new_events = self.events.len();
+        let filter = RecipientFilter::of(recipients.iter().map(Recipient::integration));
         for (number, event) in self.take_changed(recipients, ledger, now).into_iter().enumerate() {
             let Some(issue) = as_issue(&event) else { continue };
             let before = self.chains.observe(issue);
-            let rise = before.and_then(|before| Rise::new(issue, before, recipients, &self.holds, now));
+            let rise = before.and_then(|before| Rise::new(issue, before, recipients, filter, &self.holds, now));
             for recipient in recipients.iter_mut() {
                 recipient.pass_on(issue, &self.holds, ledger, now);
                 if let Some(rise) = &rise {
@@ -147,10 +149,10 @@ impl Pipeline {
                 paths.push(recipient.route(&self.holds, issue, now, &mut effects));
             }
             separate_ids(recipients, &paths, issue);
-            let steps = steps(recipients, &paths, issue, now);
+            let steps = steps(recipients, &paths, filter, issue, now);
             effects.changes.extend(rise.as_ref().and_then(|rise| self.chains.unmute(issue, rise, now)));
             if issue.is_closed() {
-                effects.changes.extend(self.chains.close(issue, longest_delay(recipients, &steps, issue)));
+                effects.changes.extend(self.chains.close(issue, longest_delay(recipients, filter, &steps, issue)));
             } else {
                 let is_new = number < new_events && issue.sequence == 1;
                 if is_new && !steps.is_empty() {
@@ -162,7 +164,12 @@ impl Pipeline {
                 effects.changes.extend(self.chains.set_arrivals(issue, arrivals));
             }
             let restarts = rise.is_some_and(|rise| rise.begins_chain);
-            let escalations = self.escalate(issue, recipients, &steps, restarts, now, &mut effects.changes);
+            let escalations = if issue.is_closed() || !has_delay(&paths) {
+                BTreeMap::new()
+            } else {
+                let start = self.chains.start(issue, &steps, restarts, now, &mut effects.changes);
+                self.escalations(issue, recipients, &paths, &steps, start, now)
+            };
             for (index, (recipient, path)) in recipients.iter_mut().zip(paths.drain(..)).enumerate() {
                 recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
             }
@@ -253,28 +260,27 @@ impl Pipeline {
         self.chains.join(stream, first)
     }
 
-    /// Returns the escalation of an open issue for each of its `steps`, by the index of the recipient.
-    fn escalate<'a>(
-        &mut self,
+    /// Returns the escalation of an open issue for each integration that selects it, by the index of the recipient.
+    fn escalations<'a>(
+        &self,
         issue: &IssueEvent,
         recipients: &[Recipient<'_>],
+        paths: &[Option<Path>],
         steps: &'a [Step],
-        restarts: bool,
+        start: DateTime<Utc>,
         now: DateTime<Utc>,
-        changes: &mut Vec<Change>,
     ) -> BTreeMap<usize, Escalation<'a>> {
-        if issue.is_closed() || steps.is_empty() {
-            return BTreeMap::new();
-        }
-        let start = self.chains.start(issue, steps, restarts, now, changes);
-        let integration = |step: &Step| recipients[step.recipient].integration();
-        let escalation = |step: &Step| {
-            let arrival = arrivals::find(self.chains.arrivals(&issue.key), integration(step).name());
+        let escalation = |index: usize| {
+            let integration = recipients[index].integration();
+            let arrival = arrivals::find(self.chains.arrivals(&issue.key), integration.name());
             let arrival = arrival.and_then(|arrival| arrival.start(now));
-            let is_own = |other: &Step| integration(step).subscription().backs_up(integration(other).subscription());
-            (step.recipient, Escalation::new(arrival.map_or(start, |at| at.max(start)), steps, is_own, now))
+            let is_own = |step: &Step| {
+                integration.subscription().backs_up(recipients[step.recipient].integration().subscription())
+            };
+            (index, Escalation::new(arrival.map_or(start, |at| at.max(start)), steps, is_own, now))
         };
-        steps.iter().map(escalation).collect()
+        let is_selected = |index: &usize| paths[*index].as_ref().is_some_and(|path| path.is_selected);
+        (0..paths.len()).filter(is_selected).map(escalation).collect()
     }
 
     /// Returns the new events, then the last event of each marked issue.
@@ -302,27 +308,45 @@ pub fn is_group(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
 }
 
-/// Returns the steps of an issue in their order; none if no integration has an `escalate_after` for it.
-fn steps(recipients: &[Recipient<'_>], paths: &[Option<Path>], issue: &IssueEvent, now: DateTime<Utc>) -> Vec<Step> {
-    if paths.iter().flatten().all(|path| path.escalate_after().is_zero()) {
+/// Returns whether any of the `paths` has an `escalate_after`.
+fn has_delay<'a>(paths: impl IntoIterator<Item = &'a Option<Path>>) -> bool {
+    paths.into_iter().flatten().any(|path| !path.escalate_after().is_zero())
+}
+
+/// Returns the steps of an issue in their order; none if no recipient has an `escalate_after` for it.
+fn steps(
+    recipients: &[Recipient<'_>],
+    paths: &[Option<Path>],
+    filter: RecipientFilter,
+    issue: &IssueEvent,
+    now: DateTime<Utc>,
+) -> Vec<Step> {
+    let included =
+        || recipients.iter().zip(paths).enumerate().filter(|(_, (one, _))| filter.includes(one.integration()));
+    if !has_delay(included().map(|(_, (_, path))| path)) {
         return Vec::new();
     }
-    let all = recipients.iter().zip(paths).enumerate();
     let mut steps: Vec<Step> =
-        all.filter_map(|(index, (one, path))| one.step(index, issue, path.as_ref(), now)).collect();
+        included().filter_map(|(index, (one, path))| one.step(index, issue, path.as_ref(), now)).collect();
     steps.sort_by_key(|step| step.escalate_after);
     steps
 }
 
 /// Returns the longest `escalate_after` of an issue with `steps`, at any severity that its episodes can have.
-fn longest_delay(recipients: &[Recipient<'_>], steps: &[Step], issue: &IssueEvent) -> Duration {
+fn longest_delay(
+    recipients: &[Recipient<'_>],
+    filter: RecipientFilter,
+    steps: &[Step],
+    issue: &IssueEvent,
+) -> Duration {
     let mut longest = steps.last().map_or(Duration::ZERO, |step| step.escalate_after);
     // The severity of an alert is a part of its key.
     if is_own_or_raised(&issue.key) {
         let mut issue = issue.clone();
         for severity in Severity::ALL {
             issue.severity = severity;
-            let delays = recipients.iter().filter_map(|recipient| recipient.escalate_after(&issue));
+            let included = recipients.iter().filter(|recipient| filter.includes(recipient.integration()));
+            let delays = included.filter_map(|recipient| recipient.escalate_after(&issue));
             longest = delays.fold(longest, Duration::max);
         }
     }

@@ -19,7 +19,7 @@ pub use self::catalog::{Catalog, FoundNames, Place, PossibleKind, Unknown};
 pub use self::table::{Cluster, Table, Target};
 pub use self::text::{Overview, names};
 pub use self::unmatched::Unmatched;
-pub use crate::integration::AddressInputs;
+pub use crate::integration::{AddressInputs, RecipientFilter};
 pub use crate::pipeline::without_recipient;
 use crate::{Integration, Matcher, Matchers, MuteWindow, Route, Selector};
 
@@ -28,8 +28,7 @@ use crate::{Integration, Matcher, Matchers, MuteWindow, Route, Selector};
 pub struct Routing<'a> {
     catalog: &'a Catalog,
     integrations: Vec<&'a Integration>,
-    /// Whether any of them sends alerts to people.
-    alerts_people: bool,
+    filter: RecipientFilter,
     windows: &'a [MuteWindow],
     /// The places that no selector distinguishes. Only the first of each class is evaluated, because there can be thousands.
     classes: Vec<Class<'a>>,
@@ -52,8 +51,8 @@ impl<'a> Routing<'a> {
     ) -> Self {
         let mut integrations: Vec<_> = integrations.into_iter().collect();
         integrations.sort_by_key(|one| one.name());
-        let alerts_people = integrations.iter().any(|one| one.alerts_people());
-        let mut routing = Self { catalog, integrations, alerts_people, windows, classes: Vec::new() };
+        let filter = RecipientFilter::of(integrations.iter().copied());
+        let mut routing = Self { catalog, integrations, filter, windows, classes: Vec::new() };
         routing.classes = routing.classify();
         routing
     }
@@ -65,7 +64,7 @@ impl<'a> Routing<'a> {
 
     /// Returns whether an alert has a recipient if this integration selects it. Next to a chat or a pager, a log service is none.
     pub fn is_recipient(&self, integration: &Integration) -> bool {
-        integration.alerts_people() || !self.alerts_people
+        self.filter.includes(integration)
     }
 
     fn alert_integrations(&self) -> impl Iterator<Item = &'a Integration> {

@@ -39,6 +39,7 @@ async fn heartbeats_stop_while_tidegate_cannot_report_problems() {
     let file = format!(
         "state_dir = \"state\"\n{heartbeat}sink = \"webhook\"\nurl = \"{}\"\n\
          [[integration]]\nname = \"muted\"\nsink = \"console\"\nmuted = true\n\
+         [[integration]]\nname = \"record\"\nsink = \"console\"\n\
          [[integration]]\nname = \"logs\"\nsink = \"console\"\nsource = \"logs\"\n",
         port.url()
     );

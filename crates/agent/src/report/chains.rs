@@ -6,10 +6,9 @@ use std::fmt::Write as _;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{Plan, PlannedIntegration};
-use tidegate::event::{EventKind, IssueEvent, Labels, Name, Resource, Severity, figure};
+use tidegate::event::{IssueEvent, Labels, Name, Resource, Severity, figure};
 use tidegate::router::routing::Routing;
 use tidegate::router::{Integration, Operator, Route};
-use tidegate::sink::Keeps;
 use tidegate::sinks::console::escape;
 
 use crate::program::PROGRAM;
@@ -22,19 +21,15 @@ pub(crate) fn warnings(plan: &Plan, routing: &Routing<'_>) -> String {
     if integrations.iter().any(|one| one.subscription().has_escalation()) {
         let recipients: Vec<_> = integrations.into_iter().filter(|one| routing.is_recipient(one)).collect();
         text += &late_first_steps(plan, resources, &recipients);
-        text += &unseen_acknowledgements(plan, resources);
+        text += &unseen_acknowledgements(plan, resources, &recipients);
     }
     text + &silent_members(plan, resources) + &shared_aliases(plan, resources)
 }
 
 /// Returns the pagers whose acknowledgements tidegate cannot see.
 fn blind_pagers(plan: &Plan) -> impl Iterator<Item = &Integration> {
-    plan.integrations().iter().map(PlannedIntegration::integration).filter(|one| {
-        let profile = one.sink().profile();
-        profile.keeps() == Keeps::Alerts
-            && !profile.kinds().contains(EventKind::Metric)
-            && one.sink().listener().is_none()
-    })
+    let integrations = plan.integrations().iter().map(PlannedIntegration::integration);
+    integrations.filter(|one| one.is_pager() && one.sink().listener().is_none())
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if it groups issues below `critical`.
@@ -55,15 +50,14 @@ fn silent_members(plan: &Plan, resources: &[&Resource]) -> String {
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
-fn unseen_acknowledgements(plan: &Plan, resources: &[&Resource]) -> String {
-    let integrations = || plan.integrations().iter().map(PlannedIntegration::integration);
+fn unseen_acknowledgements(plan: &Plan, resources: &[&Resource], recipients: &[&Integration]) -> String {
     let delay =
         |integration: &Integration, issue: &IssueEvent| Some(integration.select(issue).ok()?.timing.escalate_after);
     let mut text = String::new();
     for pager in blind_pagers(plan) {
         let later_step = |issue: IssueEvent| {
             let own = delay(pager, &issue)?;
-            integrations().filter(|other| delay(other, &issue) > Some(own)).min_by_key(|other| delay(other, &issue))
+            recipients.iter().filter(|other| delay(other, &issue) > Some(own)).min_by_key(|other| delay(other, &issue))
         };
         let Some(later) = samples(plan, resources).find_map(later_step) else { continue };
         // Writing to a String cannot fail.

@@ -9,6 +9,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
 use tidegate::http::{Call, HttpTransport, Transport};
+use tidegate::router::routing::RecipientFilter;
 use tidegate::router::{Handle, Health, Integration, Snapshot, SourceStatus, failed_integration};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
@@ -95,7 +96,8 @@ impl Heartbeat {
         let is_working = |name: &Name| {
             snapshot.integrations.iter().any(|status| status.name == *name && status.health == Health::Working)
         };
-        let mut alerting = integrations.iter().filter(|one| receives_issues(one)).peekable();
+        let filter = RecipientFilter::of(integrations);
+        let mut alerting = integrations.iter().filter(|one| filter.includes(one) && receives_issues(one)).peekable();
         // An agent that only forwards logs sends heartbeats too.
         let is_silent = alerting.peek().is_some() && !alerting.any(|one| is_working(one.name()));
         if is_silent {

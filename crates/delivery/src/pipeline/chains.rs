@@ -227,6 +227,8 @@ impl Chains {
     }
 
     /// Returns the time from which `escalate_after` counts for an open issue. `restarts`: a rise begins a new chain.
+    ///
+    /// Without `steps`, only a log service waits, and that changes no chain.
     pub(super) fn start(
         &mut self,
         issue: &IssueEvent,
@@ -235,6 +237,9 @@ impl Chains {
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
     ) -> DateTime<Utc> {
+        if steps.is_empty() {
+            return Chain::start(self.all.get(&issue.key), issue);
+        }
         let before = self.all.get(&issue.key).map_or(OpenChain::new(issue), |chain| chain.open_of(issue));
         // The first step is notified only when the problem returns, and needs its time then.
         let hold =
@@ -251,14 +256,14 @@ impl Chains {
 
     /// Ends the mutes that an issue has risen out of. Their first step loses no time, and the others keep their distance to it.
     pub(super) fn unmute(&mut self, issue: &IssueEvent, rise: &Rise, now: DateTime<Utc>) -> Option<Change> {
-        let first = rise.unmuted.values().flatten().min().copied();
+        let first = rise.unmuted_steps.values().flatten().min().copied();
         let start = first.and_then(|delay| now.checked_sub_signed(TimeDelta::from_std(delay).ok()?));
-        (!rise.unmuted.is_empty() && self.all.contains_key(&issue.key)).then(|| {
+        (!rise.unmuted_steps.is_empty() && self.all.contains_key(&issue.key)).then(|| {
             self.update(issue, |chain| {
                 // If nobody had the issue, the chain starts with its first message.
                 chain.open.iter_mut().for_each(|open| open.is_held &= first == Some(Duration::ZERO));
                 for arrival in &mut chain.arrivals {
-                    if let Some(delay) = rise.unmuted.get(&arrival.recipient.integration) {
+                    if let Some(delay) = rise.unmuted_steps.get(&arrival.recipient.integration) {
                         arrival.unmute(start.filter(|_| *delay > first));
                     }
                 }

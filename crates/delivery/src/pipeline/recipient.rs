@@ -167,7 +167,7 @@ impl<'a> Recipient<'a> {
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
-        if rise.unmuted.contains_key(self.integration.name()) {
+        if rise.unmuted.contains(self.integration.name()) {
             effects.changes.extend(self.state.releases.forget(issue.episode));
         }
         let can_page = issue.severity == Severity::Critical

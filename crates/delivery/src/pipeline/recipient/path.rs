@@ -13,7 +13,7 @@ use crate::pipeline::{Effects, HoldReason, Selection, closes};
 pub(in crate::pipeline) struct Path {
     pub(super) selection: Selection,
     /// If false, the integration only has an alert from before.
-    pub(super) is_selected: bool,
+    pub(in crate::pipeline) is_selected: bool,
     /// The key that its route gives its group.
     pub(super) identity: Option<IssueKey>,
     pub(super) is_grouped: bool,

@@ -16,36 +16,43 @@ use tidegate_router::{
     Alert, AlertSettings, Handle, ISSUE_DIGEST, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route,
     RouteSettings, RouterBuilder, RouterError, RouterErrorKind, Selector, Subscription, is_group,
 };
-use tidegate_sink::{Keeps, Profile};
+use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tokio::time::sleep;
 
-use super::schedule::{self, Extra, GroupBy, Issue, QuietHours, Round, Schedule, Service, Step, issue};
+use super::schedule::{
+    self, Extra, GroupBy, Issue, LogHealth, LogService, QuietHours, Round, Schedule, Service, Step, issue,
+};
 use super::trace::{OpenIssue, Request, Trace};
 use super::{Action, Message};
 use crate::alerts::matchers;
 use crate::mock_sink::{Call, MockSink, Response};
 use crate::world::{self, Running, World, issues_and_notifications, resource, settle};
 
-/// The ledger reports a changed text at once after this time.
-pub(super) const ROUND: Duration = Duration::from_mins(5);
 /// The time to save some receipts, one after another. A new episode waits for that of the last close.
 pub(super) const SAVES: Duration = Duration::from_millis(350);
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct RoundClock {
+    length: Duration,
     pub(super) round: Arc<AtomicU32>,
     /// The rounds by which the machine's clock is ahead.
     ahead: Arc<AtomicI32>,
 }
 
+impl RoundClock {
+    pub(super) fn new(length: Duration) -> Self {
+        Self { length, round: Arc::default(), ahead: Arc::default() }
+    }
+}
+
 impl Clock for RoundClock {
     fn now(&self) -> DateTime<Utc> {
         DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026")
-            + ROUND * self.round.load(Ordering::Relaxed)
+            + self.length * self.round.load(Ordering::Relaxed)
     }
 
     fn system_time(&self) -> DateTime<Utc> {
-        self.now() + TimeDelta::from_std(ROUND).expect("a short time") * self.ahead.load(Ordering::Relaxed)
+        self.now() + TimeDelta::from_std(self.length).expect("a short time") * self.ahead.load(Ordering::Relaxed)
     }
 }
 
@@ -55,6 +62,7 @@ struct Driver<'a> {
     clock: RoundClock,
     /// One for each destination.
     sinks: Vec<MockSink>,
+    log_sink: Option<MockSink>,
     renames: u32,
     starts: u64,
     is_reversed: bool,
@@ -77,21 +85,34 @@ impl Driver<'_> {
     }
 
     fn integrations(&self) -> impl Iterator<Item = Integration> {
-        (0..self.sinks.len()).map(|index| self.integration(index))
+        self.with_quiet_hours().map(|(integration, _)| integration)
     }
 
-    fn integration(&self, index: usize) -> Integration {
+    /// Returns the integrations of the destinations and the log service, each with its quiet hours.
+    fn with_quiet_hours(&self) -> impl Iterator<Item = (Integration, Option<QuietHours>)> {
+        let destinations = self.sinks.iter().zip(&self.schedule.destinations).enumerate();
+        let destinations = destinations.map(|(index, (sink, destination))| {
+            (sink, destination.escalate_after, self.schedule.quiet_hours_of(index))
+        });
+        let logs = self.log_sink.iter().zip(self.schedule.log_service);
+        let all = destinations.chain(logs.map(|(sink, service)| (sink, service.escalate_after, service.quiet_hours)));
+        all.enumerate()
+            .map(|(index, (sink, delay, quiet_hours))| (self.integration(index, sink, delay, quiet_hours), quiet_hours))
+    }
+
+    fn integration(&self, index: usize, sink: &MockSink, delay: Round, quiet_hours: Option<QuietHours>) -> Integration {
+        let round = self.schedule.round;
         let selectors = match (self.schedule.routes.len(), self.is_reversed) {
             (1, false) => vec!["id!=none"],
             (1, true) => vec!["id!=other"],
             (_, false) => vec!["route=0", "route!=0"],
             (_, true) => vec!["route=0,id!=none", "route!=0"],
         };
-        let escalate_after = ROUND * self.schedule.destinations[index].escalate_after;
+        let escalate_after = round * delay;
         let route = |(text, route)| {
             // The model has no issue for an outage.
             let selector = Selector::new(matchers(&format!("{text},alertname!=sink-unavailable")));
-            let settings = settings(route).with_own_issues(self.schedule.groups_own_issues);
+            let settings = settings(route, round).with_own_issues(self.schedule.groups_own_issues);
             Route::new(selector).with_settings(settings.with_escalate_after(escalate_after))
         };
         let mut routes: Vec<Route> = selectors.into_iter().zip(&self.schedule.routes).map(route).collect();
@@ -99,16 +120,16 @@ impl Driver<'_> {
             routes.reverse();
         }
         let mut subscription = routes.into_iter().fold(issues_and_notifications(), Subscription::with_route);
-        if self.schedule.is_quiet(index, QuietHours::MinSeverity) {
+        if quiet_hours == Some(QuietHours::MinSeverity) {
             subscription = subscription.with_min_severity(Severity::Error);
         }
-        let mut policy = Policy::new().with_backoff(ROUND / 2, ROUND / 2);
+        let mut policy = Policy::new().with_backoff(round / 2, round / 2);
         if !self.schedule.is_default_interval {
-            policy = policy.with_update_interval(ROUND * self.schedule.update_interval);
+            policy = policy.with_update_interval(round * self.schedule.update_interval);
         }
         let policy = if self.schedule.has_digest { policy.with_new_issues_per_minute(1) } else { policy };
         let name = format!("ops-{index}-{}", self.renames);
-        Integration::new(name, self.sinks[index].clone(), subscription).with_policy(policy)
+        Integration::new(name, sink.clone(), subscription).with_policy(policy)
     }
 
     /// Advances the clock, and waits for the router's next tick.
@@ -148,12 +169,15 @@ impl Driver<'_> {
             Step::Mute(node, rounds) => {
                 let selector = Selector::new(matchers(&format!("instance={node}")));
                 let matcher = MuteMatcher::new().with_labels(selector).with_own_issues(true);
-                handle.mute(Mute::new(node, matcher, now, now + ROUND * rounds)).await.expect("a valid mute");
+                handle
+                    .mute(Mute::new(node, matcher, now, now + self.schedule.round * rounds))
+                    .await
+                    .expect("a valid mute");
             }
             Step::Unmute(node) => allow_not_found(handle.unmute(node).await),
             Step::Acknowledge(id, rounds) => {
                 let mut acknowledgement = Acknowledgement::new("anna", now);
-                acknowledgement.until = rounds.map(|rounds| now + ROUND * rounds);
+                acknowledgement.until = rounds.map(|rounds| now + self.schedule.round * rounds);
                 if let Some(episode) = open_episode(handle, id).await {
                     handle.acknowledge(episode, acknowledgement).await.expect("an open episode");
                 }
@@ -240,6 +264,17 @@ impl Driver<'_> {
     }
 }
 
+fn log_sink(service: LogService) -> MockSink {
+    let sink = MockSink::with(Profile::new("logs").for_log_service().with_keeps(service.keeps));
+    sink.always(match service.health {
+        LogHealth::Working => Response::Accept,
+        LogHealth::Failing => Response::Fail(SinkErrorKind::Unreachable),
+        LogHealth::Rejecting => Response::Reject,
+        LogHealth::Hanging => Response::Hang,
+    });
+    sink
+}
+
 async fn raise(handle: &Handle, id: &str, severity: Severity, round: Round) {
     let details = IssueDetails::new(severity, format!("{id} in round {round}"));
     handle.raise(own_key(issue(id)), details).await.expect("a valid issue");
@@ -278,8 +313,8 @@ pub(super) fn trace(schedule: &Schedule) -> Trace {
 
 async fn drive(schedule: &Schedule) -> Trace {
     let sink = |(index, destination): (usize, &schedule::Destination)| {
-        let profile =
-            Profile::new(format!("destination-{index}")).with_update_interval(ROUND * schedule.update_interval);
+        let profile = Profile::new(format!("destination-{index}"))
+            .with_update_interval(schedule.round * schedule.update_interval);
         MockSink::with(match destination.service {
             Service::Chat => profile,
             Service::Gateway => profile.with_separate_updates(),
@@ -290,16 +325,17 @@ async fn drive(schedule: &Schedule) -> Trace {
     let mut driver = Driver {
         schedule,
         world: World::new(),
-        clock: RoundClock::default(),
+        clock: RoundClock::new(schedule.round),
         sinks: schedule.destinations.iter().enumerate().map(sink).collect(),
+        log_sink: schedule.log_service.map(log_sink),
         renames: 0,
         starts: 0,
         is_reversed: false,
         outages_until: vec![0; schedule.destinations.len()],
     };
     let mut router = driver.start().await;
-    for (index, integration) in driver.integrations().enumerate() {
-        if schedule.is_quiet(index, QuietHours::Mute) {
+    for (integration, quiet_hours) in driver.with_quiet_hours() {
+        if quiet_hours == Some(QuietHours::Mute) {
             let (name, now) = (integration.name().clone(), driver.clock.now());
             let matcher =
                 MuteMatcher::new().with_labels(Selector::new(matchers("severity=warning"))).with_own_issues(true);
@@ -413,7 +449,7 @@ fn firing(event: &IssueEvent) -> BTreeMap<&'static str, Severity> {
     open.map(|alert| (id(&alert.labels), alert.severity)).collect()
 }
 
-fn settings(route: &schedule::Route) -> RouteSettings {
+fn settings(route: &schedule::Route, round: Duration) -> RouteSettings {
     let mut settings = RouteSettings::new().with_send_resolved(!route.omits_resolved);
     settings = match route.group_by {
         GroupBy::NoGroups => settings,
@@ -422,13 +458,13 @@ fn settings(route: &schedule::Route) -> RouteSettings {
         GroupBy::Node => settings.with_group_by(["instance"]),
     };
     if let Some(rounds) = route.group_wait {
-        settings = settings.with_group_wait(ROUND * rounds);
+        settings = settings.with_group_wait(round * rounds);
     }
     if let Some(rounds) = route.group_interval {
-        settings = settings.with_group_interval(ROUND * rounds);
+        settings = settings.with_group_interval(round * rounds);
     }
     if let Some(rounds) = route.repeat_interval {
-        settings = settings.with_repeat_interval(ROUND * rounds);
+        settings = settings.with_repeat_interval(round * rounds);
     }
     settings
 }

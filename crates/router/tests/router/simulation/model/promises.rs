@@ -2,6 +2,7 @@
 //!
 //! They do not know the rules of the pipeline. Each looks for the situations in which its promise clearly applies.
 
+mod log_services;
 mod urgency;
 
 use std::collections::BTreeMap;
@@ -49,11 +50,18 @@ const CHECKS: [(&str, Check); 20] = [
     ("12: a mute of warnings delays no higher severity", urgency::mute_of_warnings_delays_nothing),
 ];
 
-/// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
 #[test]
 fn router_keeps_its_promises() {
+    check_promises(Schedule::with_backlogs, &CHECKS);
+}
+
+/// Runs checks on the schedule of each seed. `TIDEGATE_PROMISE=4` selects those whose name starts with this text.
+fn check_promises(schedule_of: fn(u64) -> Schedule, checks: &[(&'static str, Check)]) {
     let only = std::env::var("TIDEGATE_PROMISE").unwrap_or_default();
-    let checks: Vec<_> = CHECKS.iter().filter(|(name, _)| name.starts_with(&only)).collect();
+    let checks: Vec<_> = checks.iter().filter(|(name, _)| name.starts_with(&only)).collect();
+    if checks.is_empty() {
+        return;
+    }
     let counts: Vec<AtomicUsize> = checks.iter().map(|_| AtomicUsize::new(0)).collect();
     let first_broken = |schedule: &Schedule| {
         let run = Run { schedule, trace: &driver::trace(schedule) };
@@ -63,8 +71,8 @@ fn router_keeps_its_promises() {
             Some((*name, cases.into_iter().find(|case| !case.is_kept)?))
         })
     };
-    if let Some(seed) = first_failing_seed(|seed| first_broken(&Schedule::with_backlogs(seed)).is_none()) {
-        let schedule = minimise(Schedule::with_backlogs(seed), |schedule| first_broken(schedule).is_none());
+    if let Some(seed) = first_failing_seed(|seed| first_broken(&schedule_of(seed)).is_none()) {
+        let schedule = minimise(schedule_of(seed), |schedule| first_broken(schedule).is_none());
         let requests = lines(driver::trace(&schedule).requests.iter().map(Request::describe));
         panic!("seed {seed} breaks {:?}\n{schedule}{requests}", first_broken(&schedule));
     }

@@ -3,13 +3,17 @@
 //! Time passes in rounds. In each round, everything that is due happens first, and then one step.
 
 use std::fmt;
+use std::time::Duration;
 
 use tidegate_base::Random;
 use tidegate_event::Severity;
-use tidegate_sink::SinkErrorKind;
+use tidegate_sink::{Keeps, SinkErrorKind};
 
 /// A time or a duration, in rounds.
 pub(super) type Round = u32;
+
+/// The usual length of a round. The ledger reports a changed text at once after this time.
+pub(super) const ROUND: Duration = Duration::from_mins(5);
 
 /// The rounds after the last step, in which delays and outages end.
 const LAST_ROUNDS: usize = 8;
@@ -127,6 +131,8 @@ pub(super) enum Extra {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Schedule {
+    /// The length of a round.
+    pub(super) round: Duration,
     /// The chain of escalation. The first one receives issues at once.
     pub(super) destinations: Vec<Destination>,
     /// The error during an outage: a 503, or a refused connection.
@@ -146,6 +152,26 @@ pub(super) struct Schedule {
     /// The destinations that [`quiet_hours`](Self::quiet_hours) apply to, a bit for each.
     pub(super) quiet_destinations: u8,
     pub(super) quiet_hours: Option<QuietHours>,
+    pub(super) log_service: Option<LogService>,
+}
+
+/// A further integration, which only records the issues. The trace leaves out its requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct LogService {
+    /// A service for metrics keeps alerts, as a pager does.
+    pub(super) keeps: Keeps,
+    pub(super) escalate_after: Round,
+    pub(super) quiet_hours: Option<QuietHours>,
+    pub(super) health: LogHealth,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LogHealth {
+    Working,
+    Failing,
+    Rejecting,
+    /// It never responds.
+    Hanging,
 }
 
 /// The ways to keep warnings from a destination.
@@ -164,6 +190,7 @@ impl Schedule {
         let services = [Service::Chat, Service::ChatWithoutEdits, Service::Pager];
         let destination = |after: &Round| Destination { service: pick(random, &services), escalate_after: *after };
         Self {
+            round: ROUND,
             destinations: chain.iter().map(destination).collect(),
             failure: pick(random, &[SinkErrorKind::Unavailable, SinkErrorKind::Unreachable]),
             update_interval: pick(random, &[0, 2, 3]),
@@ -175,6 +202,7 @@ impl Schedule {
             has_inhibitor_first: false,
             quiet_destinations: pick(random, &[0b001, 0b010, 0b110, 0b111]),
             quiet_hours: None,
+            log_service: None,
         }
     }
 
@@ -231,6 +259,53 @@ impl Schedule {
         schedule
     }
 
+    /// Returns a schedule with a log service and a chain of escalation, in which the severities often change.
+    pub(super) fn with_log_service(seed: u64) -> Self {
+        let mut schedule = Self::with_backlogs(seed);
+        let random = &mut Random::seeded(seed.rotate_left(16));
+        let quiet_hours = [None, Some(QuietHours::Mute), Some(QuietHours::MinSeverity)];
+        if schedule.destinations.len() == 1 {
+            schedule.destinations.push(Destination { service: Service::Pager, escalate_after: 3 });
+        }
+        schedule.quiet_hours = pick(random, &quiet_hours);
+        schedule.log_service = Some(LogService {
+            keeps: pick(random, &[Keeps::Messages, Keeps::Alerts]),
+            escalate_after: pick(random, &[0, 0, 0, 1, 9]),
+            quiet_hours: pick(random, &quiet_hours),
+            health: pick(random, &[LogHealth::Working, LogHealth::Failing, LogHealth::Rejecting, LogHealth::Hanging]),
+        });
+        schedule.add_rises(random, &[Severity::Warning, Severity::Critical]);
+        schedule
+    }
+
+    /// Returns a schedule with rounds of a minute, in which critical issues join the groups of a pager with default timers.
+    pub(super) fn with_default_timers(seed: u64) -> Self {
+        let mut schedule = Self::with_backlogs(seed);
+        let random = &mut Random::seeded(seed.rotate_left(16));
+        schedule.round = Duration::from_mins(1);
+        schedule.destinations[0].service = Service::Pager;
+        schedule.update_interval = 15;
+        schedule.is_default_interval = true;
+        schedule.groups_own_issues = true;
+        for route in &mut schedule.routes {
+            *route = Route { group_by: pick(random, &[GroupBy::OneGroup, GroupBy::Node]), ..Route::default() };
+        }
+        schedule.add_rises(random, &[Severity::Warning, Severity::Critical, Severity::Critical]);
+        schedule
+    }
+
+    /// Replaces a third of the steps by own issues that fire with one of the `severities`, or end.
+    fn add_rises(&mut self, random: &mut Random, severities: &[Severity]) {
+        for step in &mut self.steps {
+            let own = pick(random, &["own-b", "own-c", "own-d"]);
+            *step = match random.below(9) {
+                0..2 => Step::Fire(own, pick(random, severities)),
+                2 => Step::Resolve(own),
+                _ => *step,
+            };
+        }
+    }
+
     /// Replaces a third of the steps by recoveries, and by the holds and responses that can end during one.
     fn add_recoveries(&mut self, random: &mut Random) {
         for step in &mut self.steps {
@@ -262,8 +337,8 @@ impl Schedule {
         self
     }
 
-    pub(super) fn is_quiet(&self, destination: usize, way: QuietHours) -> bool {
-        self.quiet_hours == Some(way) && self.quiet_destinations & (1 << destination) != 0
+    pub(super) fn quiet_hours_of(&self, destination: usize) -> Option<QuietHours> {
+        self.quiet_hours.filter(|_| self.quiet_destinations & (1 << destination) != 0)
     }
 
     /// Returns the route of an issue.
@@ -295,7 +370,9 @@ impl Schedule {
             add(&|schedule| schedule.destinations[index].service = Service::Chat);
         }
         add(&|schedule| schedule.update_interval = 0);
-        add(&|schedule| schedule.is_default_interval = false);
+        // Shorter rounds stand for the default timers.
+        add(&|schedule| schedule.is_default_interval &= schedule.round != ROUND);
+        add(&|schedule| schedule.quiet_hours = None);
         add(&|schedule| schedule.groups_own_issues = false);
         add(&|schedule| schedule.has_digest = false);
         for index in 0..self.routes.len() {
@@ -346,7 +423,8 @@ impl Step {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:?} in outages, update interval {}", self.failure, self.update_interval)?;
-        writeln!(f, "quiet destinations: {:03b}", self.quiet_destinations)?;
+        writeln!(f, "rounds of {:?}, {:?}", self.round, self.log_service)?;
+        writeln!(f, "quiet destinations: {:03b}, {:?}", self.quiet_destinations, self.quiet_hours)?;
         writeln!(f, "default interval: {}", self.is_default_interval)?;
         writeln!(f, "groups of own issues: {}, digest: {}", self.groups_own_issues, self.has_digest)?;
         self.destinations.iter().try_for_each(|destination| writeln!(f, "{destination:?}"))?;

@@ -16,6 +16,7 @@ use super::file::{Edit, File, NODES, cluster_of, resource};
 use super::service::{Alert, Service};
 use crate::alerts::matchers;
 use crate::simulation::model::driver::{RoundClock, SAVES};
+use crate::simulation::model::schedule::ROUND;
 use crate::simulation::model::schedule::Round;
 use crate::world::{self, LEVEL, Level, Running, World, settle};
 
@@ -71,7 +72,7 @@ fn builder(world: &World, clock: &RoundClock, file: &File, service: &Service) ->
 
 impl Agent {
     pub(super) async fn start(file: File) -> Self {
-        let (world, clock, service) = (World::new(), RoundClock::default(), Service::default());
+        let (world, clock, service) = (World::new(), RoundClock::new(ROUND), Service::default());
         let router = world::run(builder(&world, &clock, &file, &service).with_random(Random::seeded(0))).await;
         Self { file, service, router, world, clock, starts: 0, levels: BTreeMap::new(), muted: BTreeSet::new() }
     }

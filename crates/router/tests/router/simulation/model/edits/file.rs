@@ -8,8 +8,7 @@ use tidegate_router::{Integration, Policy, Route, RouteSettings, Selector};
 
 use super::service::{Service, TeamSink};
 use crate::alerts::matchers;
-use crate::simulation::model::driver::ROUND;
-use crate::simulation::model::schedule::{Round, pick};
+use crate::simulation::model::schedule::{ROUND, Round, pick};
 use crate::world::issues_and_notifications;
 
 pub(super) const CLUSTERS: [&str; 3] = ["orders", "billing", "staging"];

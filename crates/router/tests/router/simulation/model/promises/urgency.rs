@@ -6,7 +6,7 @@ use tidegate_router::ISSUE_DIGEST;
 use super::super::schedule::{Extra, GroupBy, QuietHours, Schedule, Service, Step, issue};
 use super::super::trace::{Moment, Request, Run, moments};
 use super::super::{Action, driver};
-use super::{Case, case, steps};
+use super::{Case, case, check_promises, steps};
 
 /// A minute ends in the next round. Only another critical issue of the same round can take the place of its own alert.
 pub(super) fn critical_alert_does_not_wait(run: &Run<'_>) -> Vec<Case> {
@@ -31,24 +31,34 @@ pub(super) fn critical_alert_does_not_wait(run: &Run<'_>) -> Vec<Case> {
             cases.push(case(new_alerts().next().is_some(), at, 0, id));
         } else if run.schedule.is_default_interval {
             let rings = |request: &Request| request.rings() && request.listed.contains_key(id);
-            let end = at + replacement_wait(run, id, at);
-            if run.works(0, 0..=end) && run.is_steady(id, at..=end) {
-                cases.push(case(run.accepted(0, at..=end).any(rings), at, 0, id));
-            }
+            cases.push(case(run.accepted(0, at..=at + 1).any(rings), at, 0, id));
         }
     }
     cases
 }
 
-/// Returns the longest wait of a new critical member. At a pager, that exceeds a round if the incident still lists it, or
-/// after three replacements.
-fn replacement_wait(run: &Run<'_>, id: &str, at: Moment) -> Moment {
-    let is_replacement = |request: &&Request| request.message.as_ref().is_some_and(|it| it.action == Action::NewMember);
-    let is_listed =
-        run.last_of_alert(0, id, at - 1).is_some_and(|last| last.listed.get(id) == Some(&Severity::Critical));
-    let is_slow = run.schedule.destinations[0].service == Service::Pager
-        && (is_listed || run.accepted(0, 0..=at).filter(is_replacement).count() >= 3);
-    if is_slow { moments(run.schedule.update_interval).max(1) } else { 1 }
+/// A round of these schedules is a minute.
+fn critical_member_pages(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for (at, id, open) in run.issues().filter(|(at, id, _)| run.start(id, *at) == *at) {
+        let two_minutes = at..=at - 1 + moments(2);
+        if open.severity == Severity::Critical
+            && run.is_steady(id, two_minutes.clone())
+            && run.works(0, two_minutes.clone())
+        {
+            let pages = |request: &Request| request.rings() && request.listed.get(id) == Some(&Severity::Critical);
+            cases.push(case(run.accepted(0, two_minutes).any(pages), at, 0, id));
+        }
+    }
+    cases
+}
+
+#[test]
+fn critical_member_pages_within_two_minutes_by_default() {
+    check_promises(
+        Schedule::with_default_timers,
+        &[("12: a critical member pages within two minutes", critical_member_pages)],
+    );
 }
 
 /// The limit is one new issue in a round, so only another critical one can keep it in the digest.
