@@ -80,7 +80,9 @@ fn mixed_versions(versions: &NodesByVersion) -> Option<String> {
 
 fn flawed_versions(flaw: &Flaw, versions: &NodesByVersion) -> Option<String> {
     let found = describe(versions.iter().filter(|(version, _)| flaw.affects(**version)));
-    (!found.is_empty()).then(|| format!("runs a version {}: {found}. {}", flaw.problem, flaw.remedy))
+    // All nodes should end on one version, and none should be downgraded.
+    let newest = *versions.keys().next_back()?;
+    (!found.is_empty()).then(|| format!("runs a version {}: {found}. {}", flaw.problem, flaw.remedy(newest)))
 }
 
 fn insecure_mode(nodes: &[Responses]) -> Option<String> {

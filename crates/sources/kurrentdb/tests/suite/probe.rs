@@ -139,26 +139,33 @@ async fn advice(servers: &[Server]) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn advises_once_on_each_flaw_of_a_version() {
     let [support, passwords, all, pinned, append] = ["without support", "passwords", "$all", "pinned", "multi-stream"];
-    for (version, expected) in [
-        ("21.10.11.0", &[support][..]),
-        ("22.10.4.0", &[support, passwords, all, pinned]),
-        ("22.10.5.0", &[support, all, pinned]),
-        ("22.10.6.0", &[support, pinned]),
-        ("23.10.0.0", &[support, passwords, all, pinned]),
-        ("23.10.1.0", &[support, all, pinned]),
-        ("23.10.2.0", &[support, pinned]),
-        ("24.10.0", &[pinned]),
-        ("24.10.13", &[pinned]),
-        ("24.10.14", &[]),
-        ("25.0.0", &[support, pinned]),
-        ("25.1.0", &[support, pinned, append]),
-        ("25.1.1", &[support, pinned]),
-        ("26.0.2", &[pinned]),
-        ("26.0.3", &[]),
-        ("26.1.0", &[]),
-        ("99.1.0", &[]),
-        ("0.0.0-prerelease", &[]),
-        ("unknown_version", &[]),
+    let [parked, files, scavenges, leak] = ["lose parked messages", "GHSA-r8vq-5875-cq97", "scavenges fail", "leaks"];
+    for (version, expected, target) in [
+        ("21.10.11.0", &[support][..], "24.10.14"),
+        ("22.10.4.0", &[support, passwords, all, pinned], "24.10.14"),
+        ("22.10.5.0", &[support, all, pinned], "24.10.14"),
+        ("22.10.6.0", &[support, pinned], "24.10.14"),
+        ("23.10.0.0", &[support, passwords, all, pinned], "24.10.14"),
+        ("23.10.1.0", &[support, all, pinned], "24.10.14"),
+        ("23.10.2.0", &[support, pinned], "24.10.14"),
+        ("24.10.0", &[pinned], "24.10.14"),
+        ("24.10.13", &[pinned], "24.10.14"),
+        ("24.10.14", &[], ""),
+        ("25.0.0", &[support, pinned], "26.0.4"),
+        ("25.1.0", &[support, pinned, append, parked], "26.0.4"),
+        ("25.1.1", &[support, pinned, parked], "26.0.4"),
+        ("26.0.2", &[pinned, parked], "26.0.4"),
+        ("26.0.3", &[parked], "26.0.4"),
+        ("26.0.4", &[], ""),
+        ("26.1.0", &[parked, files], "26.1.2"),
+        ("26.1.1", &[parked], "26.1.2"),
+        ("26.1.2", &[], ""),
+        ("26.2.0", &[scavenges, leak], "26.2.2"),
+        ("26.2.1", &[leak], "26.2.2"),
+        ("26.2.2", &[], ""),
+        ("99.1.0", &[], ""),
+        ("0.0.0-prerelease", &[], ""),
+        ("unknown_version", &[], ""),
     ] {
         let gossip = fixture(HEALTHY[0]).replace("26.1.0", version);
         let start = || node(&gossip, info(version, "internal", 0));
@@ -166,6 +173,8 @@ async fn advises_once_on_each_flaw_of_a_version() {
         assert_eq!(advice.len(), expected.len(), "{version}: {advice:#?}");
         for (advice, problem) in advice.iter().zip(expected) {
             assert!(advice.contains(problem) && advice.contains(" on node1, node2, node3. "), "{version}: {advice}");
+            assert!(advice.contains(&format!("pgrade to {target}")), "{version}: {advice}");
+            assert_eq!(advice.contains("needs a license"), target == "26.2.2", "{version}: {advice}");
         }
     }
 }
@@ -175,10 +184,14 @@ async fn one_node_without_info_shows_mixed_versions() {
     let expected = [
         "cluster orders runs different versions: 25.1.4 on node1 and 26.1.0 on node2, node3. Its features and fixes can \
          change with each election, so upgrade all nodes to the same version.",
-        "cluster orders runs a version without support: 25.1.4 on node1. It gets no more fixes, so upgrade to a \
-         supported version.",
+        "cluster orders runs a version without support: 25.1.4 on node1. It gets no more fixes, so upgrade to \
+         26.1.2.",
         "cluster orders runs a version that can store a wrong checkpoint for a pinned persistent subscription: 25.1.4 on \
-         node1. Upgrade if you use a pinned consumer strategy; 24.10.14, 26.0.3 and 26.1.0 have the fix.",
+         node1. Upgrade to 26.1.2 if you use a pinned consumer strategy.",
+        "cluster orders runs a version that can lose parked messages, or stall a projection, after a failed write: 25.1.4 \
+         on node1 and 26.1.0 on node2, node3. Upgrade to 26.1.2 if you use persistent subscriptions or projections.",
+        "cluster orders runs a version that lets a reader of $all read files and send requests from the server \
+         (GHSA-r8vq-5875-cq97): 26.1.0 on node2, node3. Upgrade to 26.1.2.",
     ];
     assert_eq!(advice(&[node(&fixture("mixed-versions.node1"), text(404, "")).await]).await, expected);
 }
