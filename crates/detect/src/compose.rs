@@ -85,9 +85,9 @@ impl Composer {
         // 3. The notes, and 4. the stability.
         let (cause, notes) = match &report.phase {
             Phase::Present if saved.stability == Stability::Unstable => {
-                (&report.details.cause, self.notes.of(key, open) + UNSTABLE)
+                (&report.details.cause, self.notes.of(key, self.cluster(key), open) + UNSTABLE)
             }
-            Phase::Present => (&report.details.cause, self.notes.of(key, open)),
+            Phase::Present => (&report.details.cause, self.notes.of(key, self.cluster(key), open)),
             Phase::Gone(cause) => (cause, GONE.to_owned()),
             Phase::Stale(cause) | Phase::Recovered(cause) | Phase::Closed(cause) => (cause, String::new()),
         };
@@ -220,7 +220,7 @@ fn without_notes(issue: &IssueEvent) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::{EpisodeId, EventLoss, Resource, Severity};
+    use tidegate_event::{EpisodeId, EventLoss, NodeState, Resource, Severity};
 
     use super::*;
     use crate::test_util::{at, node};
@@ -235,6 +235,31 @@ mod tests {
         let outage = IssueKey::new("cluster-unavailable", Resource::new().with_cluster("orders"));
         let remedy = composer.pending_remedy(&outage, Some("Start a.".into())).expect("a remedy");
         assert!(remedy.starts_with("Disable the automatic restart of a,"), "{remedy}");
+    }
+
+    #[test]
+    fn license_alert_warns_of_the_shutdown_only_in_a_cluster_from_26_2() {
+        for (kind, versions, shuts_down) in [
+            ("license-expiry", &["26.2.0", "26.2.0", "26.2.0"][..], true),
+            ("license-expiry", &["26.1.2", "26.1.2", "27.0.1"], true),
+            ("license-expiry", &["26.1.2", "26.1.2", "26.1.2"], false),
+            ("license-expiry", &["24.10.14", "24.10.14", "24.10.14"], false),
+            ("license-expiry", &["26.2.2"], false),
+            ("certificate-expiry", &["26.2.2", "26.2.2", "26.2.2"], false),
+        ] {
+            let mut state = ClusterState::default();
+            state.size.voters = versions.len();
+            state.nodes.resize_with(versions.len(), NodeState::default);
+            for (node, version) in state.nodes.iter_mut().zip(versions) {
+                node.version = Some((*version).into());
+            }
+            let key = IssueKey::new(kind, node("a"));
+            let clusters = [(key.resource().cluster.clone(), Arc::new(state))].into();
+            let report = Report::new(&key, IssueDetails::new(Severity::Warning, "It expires"), false);
+            let composer = Composer { clusters, ..Composer::default() };
+            let cause = composer.compose(&key, EpisodeId::new(at(0), [0; 10]), &report, [].into_iter()).cause;
+            assert_eq!(cause.contains("all nodes of a cluster shut down"), shuts_down, "{kind} {versions:?}: {cause}");
+        }
     }
 
     #[test]

@@ -1,10 +1,11 @@
-//! The sentences that explain an issue of a KurrentDB node: the reason in its log, and the maintenance that runs there.
+//! The sentences that explain an issue of a KurrentDB node: the reason in its log, the maintenance that runs there, and the
+//! effect of its license.
 
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{Kind, saved, share_node};
-use tidegate_event::{IssueEvent, IssueKey, Resource, Sample};
+use tidegate_event::{ClusterState, IssueEvent, IssueKey, Resource, Sample};
 
 use super::metrics::MAINTENANCE;
 
@@ -42,15 +43,35 @@ impl Notes {
     }
 
     /// Returns the sentences for an issue, each with a leading space. `open`: the issues whose problem exists.
-    pub(crate) fn of<'a>(&self, issue: &IssueKey, open: impl Iterator<Item = &'a IssueEvent>) -> String {
+    pub(crate) fn of<'a>(
+        &self,
+        issue: &IssueKey,
+        cluster: Option<&ClusterState>,
+        open: impl Iterator<Item = &'a IssueEvent>,
+    ) -> String {
         let Some(kind) = Kind::of(issue) else { return String::new() };
         let mut notes = logged_reason(kind, issue, open).unwrap_or_default();
         if kind.mentions_maintenance {
             let tasks = self.tasks.keys().filter(|(node, _)| share_node(issue, &IssueKey::new("", node.clone())));
             notes.extend(tasks.filter_map(|(on, task)| Some(format!(" {task} was running on {}.", on.node.as_ref()?))));
         }
+        if kind.name == "license-expiry" && cluster.is_some_and(needs_license) {
+            notes += " From version 26.2, all nodes of a cluster shut down without a valid license.";
+        }
         notes
     }
+}
+
+/// Returns whether the nodes of a cluster run only with a license. A single node needs none.
+fn needs_license(cluster: &ClusterState) -> bool {
+    let mut releases = cluster.nodes.iter().filter_map(|node| release_line(node.version.as_deref()?));
+    cluster.size.voters > 1 && releases.any(|release| release >= (26, 2))
+}
+
+/// Returns the major and the minor number of a version.
+fn release_line(version: &str) -> Option<(u32, u32)> {
+    let mut numbers = version.split('.').map(|number| number.parse().ok());
+    numbers.next()?.zip(numbers.next()?)
 }
 
 /// Returns a sentence from the latest of the `open` issues that explains `issue`.
