@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use aws_smithy_runtime_api::client::connection::{CaptureSmithyConnection, ConnectionMetadata};
 use aws_smithy_runtime_api::client::http::{
     HttpClient, HttpConnector, HttpConnectorFuture, HttpConnectorSettings, SharedHttpClient, SharedHttpConnector,
 };
@@ -68,6 +69,13 @@ impl HttpConnector for Pool {
     fn call(&self, request: HttpRequest) -> HttpConnectorFuture {
         let transport = self.transport.clone();
         let write_timeout = self.write_timeout;
+        // After a 5xx, the SDK tries to close the connection, and logs an error if it finds none. The pool closes broken ones
+        // itself. `ReconnectMode` would not cover the clients of the metadata services.
+        if let Some(capture) = request.extension::<CaptureSmithyConnection>() {
+            capture.set_connection_retriever(|| {
+                Some(ConnectionMetadata::builder().proxied(false).poison_fn(|| {}).build())
+            });
+        }
         HttpConnectorFuture::new(async move {
             let mut transport = transport.map_err(connector_error)?;
             let (head, body) =

@@ -5,17 +5,17 @@ use aws_smithy_runtime_api::client::http::{SharedHttpConnector, http_client_fn};
 use chrono::TimeDelta;
 use tidegate_aws::AwsBuilder;
 use tidegate_base::{Random, Secret};
-use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized, Unconfirmed, Unreachable};
+use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized, Unavailable, Unconfirmed, Unreachable};
 use tidegate_sink::{Sink, SinkError};
 use tidegate_sink_cloudwatch_logs::{CloudWatchLogs, CloudWatchLogsBuilder};
-use tidegate_testkit::server::{Fault, Point, RandomServerFaults};
+use tidegate_testkit::server::{Fault, Point, RandomServerFaults, Server, text};
 use tidegate_testkit::{ManualClock, sample};
 
 use crate::common::{GROUP, KEY, SECRET, STREAM, deliver, is_accepted, kind, lines, logs, messages, rejected};
 use tidegate_aws_harness::client::{connection, to};
 use tidegate_aws_harness::no_hosts;
 use tidegate_aws_harness::service::serve;
-use tidegate_testkit::acceptance::ClosedPort;
+use tidegate_testkit::acceptance::{ClosedPort, Log};
 
 fn sink(url: &str) -> CloudWatchLogs {
     CloudWatchLogs::builder(to(url), GROUP).build().expect("a sink")
@@ -31,6 +31,16 @@ async fn requests_time_out() {
     let aws = connection(ManualClock::new()).with_endpoint(server.url()).with_timeout(Duration::from_millis(200));
     let outcome = deliver(&builder(aws).build().expect("a sink"), &lines(1)[0]).await;
     assert_eq!(kind(&outcome), Some(Unconfirmed), "{outcome:?}");
+}
+
+#[tokio::test]
+async fn server_error_logs_no_error_of_the_sdk() {
+    let (log, _guard) = Log::capture();
+    let server = Server::start(|_| text(503, "Service Unavailable")).await;
+    let outcome = deliver(&sink(&server.url()), &lines(1)[0]).await;
+    assert_eq!(kind(&outcome), Some(Unavailable), "{outcome:?}");
+    let log = log.text();
+    assert!(log.contains("aws_smithy_runtime") && !log.contains("ERROR"), "{log}");
 }
 
 #[tokio::test]
