@@ -13,6 +13,8 @@ pub enum Version {
     /// 26.1: adds the metrics of ASP.NET, omits old statuses, and reports 60 % of the memory as its total. The default.
     #[default]
     V26_1,
+    /// 26.1.2: the same as 26.1, but tidegate does not advise an upgrade.
+    V26_1_2,
 }
 
 impl Version {
@@ -22,7 +24,7 @@ impl Version {
             Self::V23_10 => 23,
             Self::V24_10 => 24,
             Self::V25_0 => 25,
-            Self::V26_1 => 26,
+            Self::V26_1 | Self::V26_1_2 => 26,
         }
     }
 
@@ -45,6 +47,7 @@ impl fmt::Display for Version {
             Self::V24_10 => "24.10.6",
             Self::V25_0 => "25.0.1",
             Self::V26_1 => "26.1.0",
+            Self::V26_1_2 => "26.1.2",
         })
     }
 }

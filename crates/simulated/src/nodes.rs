@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::ManualClock;
 use tidegate_base::Random;
-use tidegate_mock_kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::{Cluster, Version};
 
 use crate::Scenario;
 use crate::scenario::{CHANGE_INTERVAL, Change, Plot, Report};
@@ -42,6 +42,7 @@ impl Nodes {
     /// Creates the nodes. Their clocks start at `now` and move at `speed`.
     pub(crate) fn new(scenario: Scenario, now: DateTime<Utc>, speed: f64, mut random: Random) -> Self {
         let cluster = Cluster::builder()
+            .with_version(Version::V26_1_2)
             .insecure()
             .with_clock(ManualClock::starting_at(now))
             .with_random(random.fork())

@@ -6,7 +6,7 @@ use chrono::TimeDelta;
 use flate2::read::GzDecoder;
 use tidegate_base::{Clock as _, ManualClock, SystemClock};
 use tidegate_testkit::acceptance::ClosedPort;
-use tidegate_testkit::kurrentdb::{Cluster, Nodes};
+use tidegate_testkit::kurrentdb::{Cluster, Nodes, Version};
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::server::Server;
 
@@ -67,7 +67,7 @@ impl Services {
 fn serve() -> (Cluster, Nodes) {
     let clock = ManualClock::starting_at(SystemClock::new().now());
     // By default, a starting node hangs for a moment. A poll that happens to hit it adds a line to the agent's log.
-    let builder = Cluster::builder().with_boot(Duration::from_secs(5), Duration::ZERO);
+    let builder = Cluster::builder().with_version(Version::V26_1_2).with_boot(Duration::from_secs(5), Duration::ZERO);
     let cluster = builder.with_clock(clock).with_credentials("tidegate", PASSWORD).build();
     let nodes = cluster.serve_tls().expect("free ports");
     (cluster, nodes)
