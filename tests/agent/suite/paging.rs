@@ -159,13 +159,16 @@ fn check_warns_about_groups_in_a_pager_whose_acknowledgements_are_unseen() {
 fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     let key = "0123456789abcdef0123456789abcdef";
     let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");
-    let check = |keys: &str, later: &str| Site::new(&format!("{pager}{keys}{SCREEN}{later}")).succeed(&["check"]);
-    let warning = "cannot see an acknowledgement in pager, so it does not stop the escalation to screen";
+    let lead = "[[integration]]\nname = \"lead\"\nsink = \"webhook\"\nurl = \"http://127.0.0.1:9\"\n";
+    let check = |keys: &str, later: &str| Site::new(&format!("{pager}{keys}{lead}{later}")).succeed(&["check"]);
+    let warning = "cannot see an acknowledgement in pager, so it does not stop the escalation to lead";
     let later = "escalate_after = \"15m\"\n";
     assert_contains(&check("", later), &[warning]);
     assert_contains(&check("", "route = [{ match = \"team=db\", escalate_after = \"15m\" }]\n"), &[warning]);
     assert!(!check("", "").contains(warning));
     assert!(!check("api_key = \"u+0123456789abcdefgh\"\n", later).contains(warning));
+    // The console notifies nobody, so it is no step.
+    assert!(!check(&format!("{SCREEN}{later}"), "").contains("does not stop the escalation"));
 }
 
 #[test]

@@ -153,6 +153,7 @@ const SINKS: [(&str, &str); 14] = [
     ("telegram", "chat_id = -100; endpoint = URL; token = LOST"),
     ("webhook", "url = URL; secret = LOST"),
 ];
+const LOG_SERVICES: [&str; 4] = ["cloudwatch-logs", "cloudwatch-metrics", "gcp-logging", "otlp"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_sink_without_its_secret_fails_and_escalates() {
@@ -173,12 +174,16 @@ async fn each_sink_without_its_secret_fails_and_escalates() {
         Site::new(&format!("{SOURCE}{}{}escalate_after = '1h'\n", SINKS.map(section).concat(), webhook(&backup)));
     let agent = start(&site).await;
     post(&agent, SINKS.map(|(sink, _)| json!({ "alertname": "Down", "cluster": sink }))).await;
-    for kind in ["Down", "sink-unavailable"] {
-        wait_until(kind, || messages(&backup, "issue.opened", kind).len() == SINKS.len()).await;
-    }
+    // Only a chat or a pager that fails shortens the wait of the next step.
+    let for_people: Vec<_> =
+        SINKS.map(|(sink, _)| sink).into_iter().filter(|sink| !LOG_SERVICES.contains(sink)).collect();
+    let count = |kind: &str| messages(&backup, "issue.opened", kind).len();
+    wait_until("the failures", || count("sink-unavailable") == SINKS.len()).await;
+    wait_until("the escalations", || count("Down") >= for_people.len()).await;
     let list = get(&agent.address(), "/api/v1/integrations").await.body;
     assert_eq!(list.matches(r#""health":"paused""#).count(), SINKS.len(), "{list}");
     agent.stop().await;
+    assert_eq!(count("Down"), for_people.len());
     assert!(service.received().is_empty());
 }
 
@@ -212,11 +217,13 @@ async fn heartbeat_stops_if_only_the_console_reports_a_missing_secret() {
     let service = receiver().await;
     let url = service.url();
     let teams = "[[integration]]\nname = 'chat'\nsink = 'teams'\nwebhook_url = { file = 'lost' }\n";
-    let site = Site::new(&format!("{SOURCE}{CONSOLE}{teams}[heartbeat]\nurl = '{url}'\ninterval = '3s'\n"));
-    let agent = start(&site).await;
-    wait_until("the reason", || agent.output().contains("no heartbeat was sent why=\"integration chat is unavailable"))
-        .await;
-    agent.stop().await;
+    let other_team = format!("{}route = [{{ match = 'team=web' }}]\n", webhook(&service));
+    for (other, why) in [("", "all integrations for alerts are"), (&*other_team, "integration chat is")] {
+        let site = Site::new(&format!("{SOURCE}{CONSOLE}{teams}{other}[heartbeat]\nurl = '{url}'\ninterval = '3s'\n"));
+        let agent = start(&site).await;
+        wait_until(why, || agent.output().contains(&format!("no heartbeat was sent why=\"{why} unavailable"))).await;
+        agent.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
