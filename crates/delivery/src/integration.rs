@@ -27,9 +27,9 @@ pub enum AddressInputs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum RecipientFilter {
-    /// Those that alert people. Next to a chat or a pager, a log service is no recipient.
+    /// Only chats and pagers.
     People,
-    /// All of them, because none alerts people, as in a trial with the console.
+    /// All integrations, as in a trial with only the console.
     All,
 }
 
@@ -37,6 +37,11 @@ impl RecipientFilter {
     /// Returns the filter for a router with these integrations.
     pub fn of<'a>(integrations: impl IntoIterator<Item = &'a Integration>) -> Self {
         if integrations.into_iter().any(Integration::alerts_people) { Self::People } else { Self::All }
+    }
+
+    /// Returns the filter for the steps of escalations. If no chat or pager has a delay, log services can only affect each other.
+    pub(crate) fn of_steps<'a>(integrations: impl IntoIterator<Item = &'a Integration>) -> Self {
+        Self::of(integrations.into_iter().filter(|integration| integration.subscription.has_escalation()))
     }
 
     /// Returns whether an alert has a recipient if this integration selects it.

@@ -136,8 +136,9 @@ impl Pipeline {
         // One for each recipient.
         let mut paths = Vec::new();
         let new_events = self.events.len();
-        let filter = RecipientFilter::of(recipients.iter().map(Recipient::integration));
-        for (number, event) in self.take_changed(recipients, ledger, now).into_iter().enumerate() {
+        let filter = RecipientFilter::of_steps(recipients.iter().map(Recipient::integration));
+        let (events, for_all) = self.take_changed(recipients, filter, ledger, now);
+        for (number, event) in events.into_iter().enumerate() {
             let Some(issue) = as_issue(&event) else { continue };
             let before = self.chains.observe(issue);
             let rise = before.and_then(|before| Rise::new(issue, before, recipients, filter, &self.holds, now));
@@ -171,7 +172,9 @@ impl Pipeline {
                 self.escalations(issue, recipients, &paths, &steps, start, now)
             };
             for (index, (recipient, path)) in recipients.iter_mut().zip(paths.drain(..)).enumerate() {
-                recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
+                if number < for_all || !filter.includes(recipient.integration()) {
+                    recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
+                }
             }
         }
         effects.changes.extend(self.chains.expire(ledger, now));
@@ -283,22 +286,30 @@ impl Pipeline {
         (0..paths.len()).filter(is_selected).map(escalation).collect()
     }
 
-    /// Returns the new events, then the last event of each marked issue.
+    /// Returns the new events, then the last event of each marked issue, and how many of these are for all recipients.
+    ///
+    /// The rest is only for the log services that have marked them. At that moment, a step may seem to have failed.
     fn take_changed(
         &mut self,
         recipients: &mut [Recipient<'_>],
+        filter: RecipientFilter,
         ledger: &Ledger,
         now: DateTime<Utc>,
-    ) -> Vec<Arc<Event>> {
-        let has_new_failure = recipients.iter().any(Recipient::has_new_failure);
-        self.marked.extend(awaited_deliveries(recipients).cloned());
+    ) -> (Vec<Arc<Event>>, usize) {
+        let is_step = |recipient: &Recipient<'_>| filter.includes(recipient.integration());
+        let has_new_failure = recipients.iter().any(|one| is_step(one) && one.has_new_failure());
+        self.marked.extend(awaited_deliveries(recipients, filter, true).cloned());
+        let mut for_logs: BTreeSet<IssueKey> = awaited_deliveries(recipients, filter, false).cloned().collect();
         for recipient in recipients {
-            self.marked.extend(recipient.take_marked(has_new_failure, now));
+            let marked = if is_step(recipient) { &mut self.marked } else { &mut for_logs };
+            marked.extend(recipient.take_marked(has_new_failure, now));
         }
-        let mut events = take(&mut self.events);
-        let marked = take(&mut self.marked);
-        events.extend(marked.iter().filter_map(|key| ledger.find(key)).map(|issue| Arc::new(issue.clone().into())));
-        events
+        let last_event = |key: &IssueKey| ledger.find(key).map(|issue| Arc::new(issue.clone().into()));
+        let (mut events, marked) = (take(&mut self.events), take(&mut self.marked));
+        events.extend(marked.iter().filter_map(last_event));
+        let for_all = events.len();
+        events.extend(for_logs.difference(&marked).filter_map(last_event));
+        (events, for_all)
     }
 }
 
@@ -353,13 +364,18 @@ fn longest_delay(
     longest
 }
 
-/// Returns the issues whose delivery has ended in a way that matters to a later step.
-fn awaited_deliveries<'a>(recipients: &'a [Recipient<'_>]) -> impl Iterator<Item = &'a IssueKey> {
-    let has_waiting = recipients.iter().any(Recipient::has_escalations);
-    let only_rejected = !recipients.iter().any(Recipient::awaits_step);
-    let ended = recipients.iter().filter(move |_| has_waiting).flat_map(move |one| one.ended_deliveries(only_rejected));
+/// Returns the issues whose delivery to a step has ended, if a later step waits for that. Without `by_steps`, a log service does.
+fn awaited_deliveries<'a>(
+    recipients: &'a [Recipient<'_>],
+    filter: RecipientFilter,
+    by_steps: bool,
+) -> impl Iterator<Item = &'a IssueKey> {
+    let select = move |is_step| recipients.iter().filter(move |one| filter.includes(one.integration()) == is_step);
+    let has_waiting = select(by_steps).any(Recipient::has_escalations);
+    let only_rejected = !select(by_steps).any(Recipient::awaits_step);
+    let ended = select(true).filter(move |_| has_waiting).flat_map(move |one| one.ended_deliveries(only_rejected));
     let matters =
-        |(issue, is_rejected): &(&IssueKey, bool)| recipients.iter().any(|one| one.awaits(issue, *is_rejected));
+        move |(issue, is_rejected): &(&IssueKey, bool)| select(by_steps).any(|one| one.awaits(issue, *is_rejected));
     ended.filter(matters).map(|(issue, _)| issue)
 }
 

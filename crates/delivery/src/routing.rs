@@ -62,7 +62,7 @@ impl<'a> Routing<'a> {
         self.classes.iter().map(|class| &class.first.resource).filter(|resource| !resource.is_empty())
     }
 
-    /// Returns whether an alert has a recipient if this integration selects it. Next to a chat or a pager, a log service is none.
+    /// Returns whether an alert has a recipient if this integration selects it. Next to a chat or a pager, a log service does not count.
     pub fn is_recipient(&self, integration: &Integration) -> bool {
         self.filter.includes(integration)
     }

@@ -131,7 +131,7 @@ impl Profile {
     }
 
     /// Declares that the service only records events, such as a log. It cannot report the failure of another integration,
-    /// and is no step of an escalation.
+    /// and does not affect the escalation to people.
     pub fn for_log_service(mut self) -> Self {
         self.is_log_service = true;
         self

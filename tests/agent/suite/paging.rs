@@ -167,7 +167,7 @@ fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     assert_contains(&check("", "route = [{ match = \"team=db\", escalate_after = \"15m\" }]\n"), &[warning]);
     assert!(!check("", "").contains(warning));
     assert!(!check("api_key = \"u+0123456789abcdefgh\"\n", later).contains(warning));
-    // The console notifies nobody, so it is no step.
+    // The console notifies nobody, so it does not count as a step.
     assert!(!check(&format!("{SCREEN}{later}"), "").contains("does not stop the escalation"));
 }
 

@@ -36,7 +36,7 @@ pub(super) enum Wait {
     EarlierStep(DateTime<Utc>),
 }
 
-/// An integration that selects an issue. Next to a chat or a pager, a log service is no step.
+/// An integration that selects an issue. If a chat or a pager has a delay, log services do not count.
 #[derive(Debug)]
 pub(super) struct Step {
     /// Its index among the recipients.

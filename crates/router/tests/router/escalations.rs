@@ -437,3 +437,27 @@ async fn problem_that_has_ended_neither_escalates_nor_reminds_until_it_returns()
     assert_eq!(chain.timeline(&chain.chat), ["0 open", "1 closed", "2 open", "12 open", "22 reminder"]);
     assert_eq!(chain.timeline(&chain.pager), ["22 open"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn log_service_with_the_only_delay_is_a_step() {
+    for is_chat_down in [false, true] {
+        let (world, chat) = (World::new(), MockSink::new("chat"));
+        let log = MockSink::with(tidegate_sink::Profile::new("log").for_log_service());
+        if is_chat_down {
+            chat.always(Response::Fail(SinkErrorKind::Unreachable));
+        }
+        let later = RouteSettings::default().with_escalate_after(Duration::from_mins(15));
+        let router = world.router().with_integration(with_settings("chat", &chat, RouteSettings::default()));
+        let router = run(router.with_integration(with_settings("log", &log, later))).await;
+        // Each episode is shorter than the delay.
+        for _ in 0..if is_chat_down { 1 } else { 4 } {
+            let alert = lasting(&world, "a");
+            submit(&router, &[&alert]).await;
+            skip(300).await;
+            submit(&router, &[&ending(&world, &alert, 0)]).await;
+            skip(60).await;
+        }
+        let accepted = log.accepted();
+        assert!(accepted.iter().any(|event| event.ends_with(" a open")), "{is_chat_down}: {accepted:?}");
+    }
+}

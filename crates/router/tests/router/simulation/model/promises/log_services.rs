@@ -20,6 +20,13 @@ fn log_service_changes_no_page(run: &Run<'_>) -> Vec<Case> {
 }
 
 #[test]
+fn timer_of_a_log_service_escalates_no_member_of_a_rejected_group() {
+    let schedule = &Schedule::with_log_service(2_939);
+    let cases = log_service_changes_no_page(&Run { schedule, trace: &driver::trace(schedule) });
+    assert!(!cases.is_empty() && cases.iter().all(|case| case.is_kept), "{cases:?}");
+}
+
+#[test]
 fn log_service_notifies_the_same_people_as_soon() {
     check_promises(Schedule::with_log_service, &[("4: a log service changes no page", log_service_changes_no_page)]);
 }
