@@ -50,7 +50,7 @@ pub(super) const FLAWS: [Flaw; 9] = [
     },
     Flaw {
         versions: &[Version(26, 1, 0)..Version(26, 1, 1)],
-        problem: "that lets a reader of $all read files and send requests from the server (GHSA-r8vq-5875-cq97)",
+        problem: "that lets a privileged reader of $all read files and send requests from the server (GHSA-r8vq-5875-cq97)",
         remedy: "Upgrade to VERSION",
     },
     Flaw {

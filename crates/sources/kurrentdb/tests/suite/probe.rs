@@ -190,7 +190,7 @@ async fn one_node_without_info_shows_mixed_versions() {
          node1. Upgrade to 26.1.2 if you use a pinned consumer strategy.",
         "cluster orders runs a version that can lose parked messages, or stall a projection, after a failed write: 25.1.4 \
          on node1 and 26.1.0 on node2, node3. Upgrade to 26.1.2 if you use persistent subscriptions or projections.",
-        "cluster orders runs a version that lets a reader of $all read files and send requests from the server \
+        "cluster orders runs a version that lets a privileged reader of $all read files and send requests from the server \
          (GHSA-r8vq-5875-cq97): 26.1.0 on node2, node3. Upgrade to 26.1.2.",
     ];
     assert_eq!(advice(&[node(&fixture("mixed-versions.node1"), text(404, "")).await]).await, expected);
@@ -204,10 +204,15 @@ async fn version_is_read_from_info_if_the_gossip_has_none() {
     }
 }
 
+/// Returns a gossip fixture with a version that needs no upgrade.
+fn without_flaws(name: &str) -> String {
+    fixture(name).replace("26.1.0", "26.1.2")
+}
+
 #[tokio::test(start_paused = true)]
 async fn advises_once_on_insecure_mode() {
-    let gossip = fixture(HEALTHY[0]);
-    let start = |authentication| node(&gossip, info("26.1.0", authentication, 0));
+    let gossip = without_flaws(HEALTHY[0]);
+    let start = |authentication| node(&gossip, info("26.1.2", authentication, 0));
     let servers = [start("insecure").await, start("internal").await, start("insecure").await];
     let expected = "cluster orders runs in insecure mode on a, c. Anyone who can connect can read and delete all data, \
                     so in production set up certificates and turn off `Insecure`.";
@@ -216,7 +221,7 @@ async fn advises_once_on_insecure_mode() {
 
 #[tokio::test(start_paused = true)]
 async fn advises_on_an_even_number_of_voters_only_in_a_steady_cluster() {
-    let replica = fixture("read-only-replica.node1");
+    let replica = without_flaws("read-only-replica.node1");
     let four = replica.replace(r#""isReadOnlyReplica":true"#, r#""isReadOnlyReplica":false"#);
     let four = four.replace(r#""ReadOnlyReplica""#, r#""Follower""#);
     let start = |gossip| node(gossip, text(404, ""));
@@ -229,14 +234,14 @@ async fn advises_on_an_even_number_of_voters_only_in_a_steady_cluster() {
     for gossip in [&replica, &replaced, &surplus] {
         assert_eq!(advice(&[start(gossip).await]).await, [""; 0], "{gossip}");
     }
-    let two_of_three = fixture("dead-node-removed.node1");
+    let two_of_three = without_flaws("dead-node-removed.node1");
     assert_eq!(advice(&[start(&two_of_three).await, start("").await]).await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn advises_on_clocks_that_differ_by_more_than_10_s() {
-    let gossip = fixture(HEALTHY[0]);
-    let start = |second| node(&gossip, info("26.1.0", "internal", second));
+    let gossip = without_flaws(HEALTHY[0]);
+    let start = |second| node(&gossip, info("26.1.2", "internal", second));
     assert_eq!(advice(&[start(1).await, start(10).await, start(0).await]).await, [""; 0]);
     let expected = "cluster orders has clocks that differ: b is about 11 s ahead of c. The times of new events can jump \
                     with each election, so check the time synchronisation of each node.";
@@ -251,9 +256,9 @@ async fn slow_response_is_no_difference_of_clocks() {
         if request.uri().path() == "/info" {
             shared.advance(seconds(4));
         }
-        info("26.1.0", "internal", 12)
+        info("26.1.2", "internal", 12)
     });
-    let servers = [node("", info("26.1.0", "internal", 0)).await, slow.await];
+    let servers = [node("", info("26.1.2", "internal", 0)).await, slow.await];
     assert_eq!(advice_at(clock, &servers).await, [""; 0]);
 }
 
