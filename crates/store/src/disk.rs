@@ -35,6 +35,8 @@
 //! there at the next start. After a failed write or sync the log closes the segment at its last durable event and
 //! continues in a new one, so it recovers by itself once the disk works again.
 //!
+//! A log opens on a full disk too. Its events can be read, and appends fail until there is space.
+//!
 //! Damage is reported with file and offset: by [`DiskLog::open`] in the last segment, by
 //! [`read`](crate::EventLog::read) in the others. [`repair`] removes the damaged part.
 
@@ -50,6 +52,7 @@ mod frame;
 mod lock;
 mod log;
 mod options;
+mod overlay;
 mod private;
 mod queue;
 mod reader;

@@ -5,11 +5,16 @@ use crate::{StoreError, StoreErrorKind};
 pub(super) fn io_error(context: impl Into<String>, error: io::Error) -> StoreError {
     let kind = match error.kind() {
         _ if matches!(error.get_ref(), Some(source) if source.is::<Replaced>()) => StoreErrorKind::Replaced,
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => StoreErrorKind::Full,
+        _ if is_full(&error) => StoreErrorKind::Full,
         ErrorKind::ReadOnlyFilesystem | ErrorKind::PermissionDenied => StoreErrorKind::Denied,
         _ => StoreErrorKind::Io,
     };
     StoreError::new(kind, context).with_source(error)
+}
+
+/// Returns whether the disk is full, or a quota is exceeded.
+pub(super) fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge)
 }
 
 /// The source of an I/O error for a file or folder that was deleted or replaced while it was open.

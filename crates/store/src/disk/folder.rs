@@ -2,20 +2,29 @@ use std::fmt::Debug;
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 #[cfg(unix)]
 use super::error::Replaced;
+use super::error::{io_error, is_full};
 use super::lock::{self, LockId};
 use super::{DirLock, File, Files, private};
-use crate::StoreError;
+use crate::{StoreError, StoreErrorKind};
 
 /// A folder in the local file system. On Unix, only the user of the process can read its files.
 #[derive(Debug, Clone)]
 pub struct Folder {
     path: PathBuf,
-    /// The id of the last lock.
-    locked: Arc<Mutex<Option<LockId>>>,
+    lock: Arc<Mutex<LastLock>>,
+}
+
+#[derive(Debug, Clone)]
+enum LastLock {
+    /// It has this id. There is none before the first lock.
+    Acquired(Option<LockId>),
+    /// The disk had no space for the folder or its lock file. The lock is acquired before the first change, and is then kept
+    /// here for its owner.
+    Postponed(Weak<OnceLock<DirLock>>),
 }
 
 impl Folder {
@@ -27,7 +36,47 @@ impl Folder {
     pub fn at(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         create(&path, private::create_folder)?;
-        Ok(Self { path, locked: Arc::default() })
+        Ok(Self::unchecked(path))
+    }
+
+    /// Like [`at`](Self::at), but on a full disk a missing folder is empty until it can be created.
+    pub(super) fn at_when_possible(path: &Path) -> io::Result<Self> {
+        Self::at(path).or_else(|error| if is_full(&error) { Ok(Self::unchecked(path.to_owned())) } else { Err(error) })
+    }
+
+    fn unchecked(path: PathBuf) -> Self {
+        Self { path, lock: Arc::new(Mutex::new(LastLock::Acquired(None))) }
+    }
+
+    fn last_lock(&self) -> MutexGuard<'_, LastLock> {
+        self.lock.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_postponed(&self) -> bool {
+        matches!(*self.last_lock(), LastLock::Postponed(_))
+    }
+
+    /// Creates the folder if it is missing, and locks it.
+    fn acquire(&self) -> Result<DirLock, StoreError> {
+        let created = create(&self.path, private::create_folder);
+        created.map_err(|error| io_error(format!("creating the folder {}", self.path.display()), error))?;
+        DirLock::acquire(&self.path)
+    }
+
+    /// Acquires a postponed lock. Returns the id of the lock.
+    fn complete_lock(&self) -> io::Result<Option<LockId>> {
+        let mut last = self.last_lock();
+        let owner = match &*last {
+            LastLock::Acquired(id) => return Ok(*id),
+            LastLock::Postponed(owner) => owner.upgrade().unwrap_or_default(),
+        };
+        let lock = self.acquire().map_err(|error| match error.kind() {
+            StoreErrorKind::Full => io::Error::new(io::ErrorKind::StorageFull, error),
+            _ => io::Error::other(error),
+        })?;
+        let id = owner.get_or_init(|| lock).id();
+        *last = LastLock::Acquired(id);
+        Ok(id)
     }
 }
 
@@ -45,6 +94,9 @@ fn create(path: &Path, create_last: fn(&Path) -> io::Result<()>) -> io::Result<(
 impl Files for Folder {
     fn list(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
+        if self.is_postponed() && !self.path.exists() {
+            return Ok(names);
+        }
         for entry in fs::read_dir(&self.path)? {
             // Names that are not UTF-8 are not ours.
             names.extend(entry?.file_name().into_string());
@@ -53,7 +105,9 @@ impl Files for Folder {
     }
 
     fn open(&self, name: &str, create: bool) -> io::Result<Box<dyn File>> {
-        self.verify()?;
+        if create || !self.is_postponed() {
+            self.verify()?;
+        }
         let path = self.path.join(name);
         let file = private::open(OpenOptions::new().read(true).write(true).create(create).truncate(create), &path)?;
         Ok(Box::new(LocalFile { file }))
@@ -70,18 +124,27 @@ impl Files for Folder {
     }
 
     fn sync(&self) -> io::Result<()> {
+        self.complete_lock()?;
         sync_folder(&self.path)
     }
 
     fn lock(&self) -> Result<Box<dyn Debug + Send + Sync>, StoreError> {
-        let lock = DirLock::acquire(&self.path)?;
-        *self.locked.lock().unwrap_or_else(PoisonError::into_inner) = lock.id();
-        Ok(Box::new(lock))
+        match self.acquire() {
+            Ok(lock) => {
+                *self.last_lock() = LastLock::Acquired(lock.id());
+                Ok(Box::new(lock))
+            }
+            Err(error) if error.kind() == StoreErrorKind::Full => {
+                let owner = Arc::new(OnceLock::new());
+                *self.last_lock() = LastLock::Postponed(Arc::downgrade(&owner));
+                Ok(Box::new(owner))
+            }
+            Err(error) => Err(error),
+        }
     }
 
     fn verify(&self) -> io::Result<()> {
-        let locked = *self.locked.lock().unwrap_or_else(PoisonError::into_inner);
-        locked.map_or(Ok(()), |id| lock::verify(&self.path, id))
+        self.complete_lock()?.map_or(Ok(()), |id| lock::verify(&self.path, id))
     }
 
     fn path(&self, name: &str) -> String {

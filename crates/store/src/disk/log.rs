@@ -9,9 +9,10 @@ use tokio::sync::oneshot;
 use super::batch::Batch;
 use super::error::io_error;
 use super::options::{DiskLogOptions, SizeLimit};
+use super::overlay::Overlay;
 use super::queue::{AppendRequest, Appended, ReadRequest, Request, Shared, stopped};
 use super::reader::Reader;
-use super::recover::{Recovered, recover};
+use super::recover::{Opened, Recovered, recover};
 use super::view::Lookup;
 use super::writer::Writer;
 use super::{Files, Folder};
@@ -35,7 +36,7 @@ impl DiskLog {
     /// # Errors
     /// [`StoreErrorKind::InUse`] when the folder is open already; [`StoreErrorKind::Damaged`] when durable data cannot
     /// be read; [`StoreErrorKind::Invalid`] when the log has an unsupported format; others when the folder cannot be
-    /// read or written.
+    /// read or written. A full disk is no error.
     pub fn open(dir: impl AsRef<Path>, options: DiskLogOptions) -> Result<Self, StoreError> {
         Self::open_in(Arc::new(open_folder(dir.as_ref())?), options)
     }
@@ -69,9 +70,15 @@ impl DiskLog {
     /// Those of [`open`](Self::open).
     pub fn driven(files: Arc<dyn Files>, options: DiskLogOptions) -> Result<(Self, LogDriver), StoreError> {
         let lock = files.lock()?;
-        let opened = recover(&*files, &options)?;
+        let (opened, overlay) = match recover(&*files, &options) {
+            Err(error) if error.kind() == StoreErrorKind::Full => {
+                let overlay = Arc::new(Overlay::new(Arc::clone(&files)));
+                (Opened { active: None, ..recover(&*overlay, &options)? }, Some(overlay))
+            }
+            opened => (opened?, None),
+        };
         let shared = Arc::new(Shared::new(opened.view));
-        let reader = Reader::new(Arc::clone(&shared), Arc::clone(&files));
+        let reader = Reader::new(Arc::clone(&shared), overlay.clone().map_or(Arc::clone(&files), |overlay| overlay));
         let log = Self {
             shared: Arc::clone(&shared),
             path: files.path(""),
@@ -79,7 +86,7 @@ impl DiskLog {
             recovered: opened.recovered,
             threads: Vec::new(),
         };
-        let writer = Writer::new(shared, files, options, opened.active, lock);
+        let writer = Writer::new(shared, files, options, opened.active, overlay, lock);
         Ok((log, LogDriver { writer, reader }))
     }
 
@@ -107,7 +114,7 @@ impl DiskLog {
 
 /// Opens the folder of a store, or creates it.
 pub(super) fn open_folder(dir: &Path) -> Result<Folder, StoreError> {
-    Folder::at(dir).map_err(|error| io_error(format!("creating the folder {}", dir.display()), error))
+    Folder::at_when_possible(dir).map_err(|error| io_error(format!("creating the folder {}", dir.display()), error))
 }
 
 #[async_trait]

@@ -153,9 +153,6 @@ fn remove_incomplete(
     }
     let cut = |hole: &Hole| Cut { file: path.to_owned(), offset: hole.start, bytes: hole.end - hole.start };
     let cuts: Vec<Cut> = scan.holes.iter().chain(&scan.tail).map(cut).collect();
-    for Cut { file, offset, bytes } in &cuts {
-        tracing::warn!(file, offset, bytes, "removed an incomplete write from the end of the log");
-    }
     let repaired = (|| {
         for hole in &scan.holes {
             let gap = gap(hole).ok_or(io::ErrorKind::InvalidData)?;
@@ -169,6 +166,9 @@ fn remove_incomplete(
         file.sync_data()
     })();
     repaired.map_err(|error| io_error(format!("opening {path}"), error))?;
+    for Cut { file, offset, bytes } in &cuts {
+        tracing::warn!(file, offset, bytes, "removed an incomplete write from the end of the log");
+    }
     Ok(cuts)
 }
 

@@ -84,7 +84,13 @@ impl SimulatedDisk {
 
     /// Makes all operations but reading fail, or work again.
     pub fn set_read_only(&self, read_only: bool) {
-        self.lock().read_only = read_only;
+        self.lock().refusal = read_only.then_some(ErrorKind::ReadOnlyFilesystem);
+    }
+
+    /// Makes all writes fail for lack of space, or work again. As on a copy-on-write file system, this includes writes that
+    /// need no more space.
+    pub fn set_full(&self, is_full: bool) {
+        self.lock().refusal = is_full.then_some(ErrorKind::StorageFull);
     }
 
     /// Returns the number of open files.

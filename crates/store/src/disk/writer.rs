@@ -7,7 +7,9 @@ use super::Files;
 use super::error::io_error;
 use super::frame::Location;
 use super::options::{DiskLogOptions, SizeLimit};
+use super::overlay::Overlay;
 use super::queue::{AppendRequest, Appended, Request, Shared, State, stopped};
+use super::recover::recover;
 use super::segment::{ActiveSegment, SegmentHeader, create, name_of};
 use super::view::Segment;
 use crate::StoreError;
@@ -22,6 +24,8 @@ pub(super) struct Writer {
     options: DiskLogOptions,
     /// `None` before the first append and after a failure.
     active: Option<ActiveSegment>,
+    /// The repairs that exist only in memory, because the disk was full when the log was opened.
+    overlay: Option<Arc<Overlay>>,
     /// Appends that are written but not synced, and the offset at which they end.
     unsynced: Option<(Vec<AppendRequest>, u64)>,
     /// Segments that have left the log and whose files still have to be removed.
@@ -37,9 +41,20 @@ impl Writer {
         files: Arc<dyn Files>,
         options: DiskLogOptions,
         active: Option<ActiveSegment>,
+        overlay: Option<Arc<Overlay>>,
         lock: Box<dyn std::fmt::Debug + Send + Sync>,
     ) -> Self {
-        Self { shared, files, options, active, unsynced: None, to_remove: Vec::new(), buffer: Vec::new(), _lock: lock }
+        Self {
+            shared,
+            files,
+            options,
+            active,
+            overlay,
+            unsynced: None,
+            to_remove: Vec::new(),
+            buffer: Vec::new(),
+            _lock: lock,
+        }
     }
 
     /// Does one step: a sync, a write or the removal of segments. Returns whether there was anything to do.
@@ -86,12 +101,25 @@ impl Writer {
 
     /// Writes an append together with others that are waiting.
     fn write(&mut self, first: AppendRequest) {
-        let room = self.segment_with_room(first.batch.len());
+        let room = self.repair().and_then(|()| self.segment_with_room(first.batch.len()));
         let mut appends = vec![first];
         match room.and_then(|room| self.write_with_others(&mut appends, room)) {
             Ok(end) => self.unsynced = Some((appends, end)),
             Err(error) => self.fail(appends, &error),
         }
+    }
+
+    /// Repairs the real files, if that is still due. Only the last segment can end in an incomplete write, so no other may
+    /// follow it before.
+    fn repair(&mut self) -> Result<(), StoreError> {
+        let Some(overlay) = &self.overlay else { return Ok(()) };
+        self.active = recover(&*self.files, &self.options)?.active;
+        overlay.discard();
+        self.overlay = None;
+        if let Some(active) = &self.active {
+            self.shared.lock().view.publish(Vec::new(), active.end);
+        }
+        Ok(())
     }
 
     /// Fails `appends` and closes the segment at its last durable event: it is unknown what of them is on the disk, and

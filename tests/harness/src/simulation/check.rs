@@ -32,14 +32,17 @@ pub async fn calm_is_up_to_date(world: &World) -> Result<(), String> {
     let calm = &world.services.calm;
     // A router that stops while its state fails sends the close of this issue, but cannot save it.
     let is_about_store = |issue: &IssueEvent| &**issue.key.kind() == STORE_FAILING;
-    let open_issues = truth.open_for("calm").filter(|issue| !is_about_store(issue));
-    let expected: BTreeSet<EpisodeId> = open_issues.map(|issue| issue.episode).collect();
+    // An issue can recover while it waits for the save of the close before it. It is then not sent.
+    let is_due = |issue: &IssueEvent| !issue.is_recovered() || !calm.events(issue.episode).is_empty();
+    let open_issues = || truth.open_for("calm").filter(|issue| is_due(issue) || !truth.was_unsaved(issue.opened_at));
+    let expected: BTreeSet<EpisodeId> =
+        open_issues().filter(|issue| !is_about_store(issue)).map(|issue| issue.episode).collect();
     let mut open: BTreeSet<EpisodeId> = calm.open().into_iter().collect();
     open.retain(|episode| {
         !truth.has_lost_episode(&episode.to_string()) && !truth.last(*episode).is_some_and(is_about_store)
     });
     ensure(open == expected, || format!("promise 4: calm shows {open:?}, expected {expected:?}"))?;
-    for issue in truth.open_for("calm") {
+    for issue in open_issues() {
         let shown = calm.events(issue.episode).last().and_then(AppliedEvent::severity);
         ensure(shown >= Some(issue.severity), || format!("calm shows {shown:?}, expected {issue:?}"))?;
     }

@@ -46,6 +46,8 @@ struct Inner {
     crash: Crash,
     random_faults: Option<RandomStoreFaults>,
     faults_paused: bool,
+    /// The number of writes that still fail because the disk is full.
+    full_for: u64,
 }
 
 impl Machine {
@@ -61,6 +63,7 @@ impl Machine {
             crash: Crash::never(),
             random_faults: None,
             faults_paused: false,
+            full_for: 0,
         };
         Self { inner: Arc::new(Mutex::new(inner)) }
     }
@@ -94,6 +97,11 @@ impl Machine {
     /// Ends the process with `crash`, and triggers `crash` when the process ends in a step.
     pub(super) fn end_with(&self, crash: &Crash) {
         self.lock().crash = crash.clone();
+    }
+
+    /// Lets the next `writes` fail for lack of space, also while faults are paused.
+    pub(super) fn fill(&self, writes: u64) {
+        self.lock().full_for = writes;
     }
 
     /// Pauses or resumes all faults and planned crashes.
@@ -151,6 +159,10 @@ impl Access {
         }
         if inner.fault.is_some_and(|fault| fault.skips(self.folder, step)) {
             return Ok(Outcome::Skipped);
+        }
+        if inner.full_for > 0 && matches!(step, DiskStep::Write | DiskStep::Length | DiskStep::Name) {
+            inner.full_for -= 1;
+            return Ok(Outcome::Failed(ErrorKind::StorageFull));
         }
         let random_faults = inner.random_faults.as_ref().filter(|_| !inner.faults_paused);
         if random_faults.is_some_and(|faults| faults.next_failure().is_some()) {

@@ -25,6 +25,8 @@ pub(super) struct DiskStores {
     crash_in: Option<u64>,
     /// How processes end. Random by default.
     end: Option<End>,
+    /// Decides which starts find a full disk, and for how long.
+    space: Random,
     process: Option<Process>,
 }
 
@@ -53,6 +55,7 @@ impl DiskStores {
             fault,
             crash_in: None,
             end: None,
+            space: random.clone().fork(),
             process: None,
         }
     }
@@ -88,7 +91,9 @@ impl DiskStores {
         for failures in 0.. {
             let end = self.end.unwrap_or(if random.one_in(2) { End::Kill } else { End::PowerLoss });
             self.machine.start(end, faults, self.crash_in.take());
-            self.machine.pause_faults(failures >= MAX_FAILURES);
+            let is_full = self.fault.is_none() && self.end.is_none() && self.space.one_in(3);
+            self.machine.fill(if is_full { 1 + self.space.below(20) } else { 0 });
+            self.machine.pause_faults(is_full || failures >= MAX_FAILURES);
             match self.open_files() {
                 Ok(mut opened) if !self.machine.is_down() => {
                     self.machine.pause_faults(true);
@@ -103,6 +108,7 @@ impl DiskStores {
                 Err(error) => {
                     let is_damaged = matches!(error.kind(), StoreErrorKind::Damaged | StoreErrorKind::Invalid);
                     assert!(!is_damaged, "a crash has damaged the stores: {error:?}");
+                    assert!(!is_full, "the stores cannot be opened on a full disk: {error:?}");
                     assert!(failures < MAX_FAILURES, "the stores cannot be opened without faults: {error:?}");
                 }
             }

@@ -24,7 +24,8 @@ pub(super) struct Disk {
     pub(super) steps: u64,
     pub(super) power_until: u64,
     pub(super) faults: VecDeque<(DiskStep, ErrorKind)>,
-    pub(super) read_only: bool,
+    /// The error of all changes, if they fail.
+    pub(super) refusal: Option<ErrorKind>,
     pub(super) capacity: u64,
 }
 
@@ -63,7 +64,7 @@ impl Disk {
             steps: 0,
             power_until: u64::MAX,
             faults: VecDeque::new(),
-            read_only: false,
+            refusal: None,
             capacity: u64::MAX,
         }
     }
@@ -98,11 +99,14 @@ impl Disk {
         if self.steps > self.power_until.saturating_add(1) {
             return Err(without_power());
         }
-        let changes = !matches!(step, DiskStep::Read | DiskStep::Open);
-        if self.read_only && changes {
-            return Err(ErrorKind::ReadOnlyFilesystem.into());
+        match (self.refusal, step) {
+            (None, _)
+            | (_, DiskStep::Read | DiskStep::Open)
+            | (Some(ErrorKind::StorageFull), DiskStep::Sync | DiskStep::SyncNames) => {
+                Ok(self.steps <= self.power_until)
+            }
+            (Some(kind), _) => Err(kind.into()),
         }
-        Ok(self.steps <= self.power_until)
     }
 
     pub(super) fn fault(&mut self, step: DiskStep) -> Option<io::Error> {

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use crc32c::{crc32c, crc32c_append};
 
 use crate::disk::copy::rewrite;
-use crate::disk::error::{damaged, io_error};
+use crate::disk::error::{damaged, io_error, is_full};
 use crate::disk::{File, Files};
 use crate::{Change, Space, StoreError};
 
@@ -75,8 +75,11 @@ impl ChangeLog {
         }
         (log.end, log.length) = (at as u64, bytes.len() as u64);
         // A sync of the previous process may have failed.
-        rewrite(&*file, 0..log.end).and_then(|()| file.sync_data()).map_err(failed)?;
-        log.file = Some(file);
+        match rewrite(&*file, 0..log.end).and_then(|()| file.sync_data()) {
+            Ok(()) => log.file = Some(file),
+            Err(error) if is_full(&error) => log.require_restart(),
+            Err(error) => return Err(failed(error)),
+        }
         Ok((log, changes))
     }
 
@@ -88,6 +91,11 @@ impl ChangeLog {
     /// Makes the log full until it starts again.
     pub(super) fn require_restart(&mut self) {
         self.must_restart = true;
+    }
+
+    /// Returns whether a failure has [required](Self::require_restart) a new start.
+    pub(super) fn must_restart(&self) -> bool {
+        self.must_restart
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -12,11 +12,12 @@ use super::change_log::ChangeLog;
 use super::checkpoint::{Checkpoint, Checkpoints, Finished};
 use super::error::{discard, guarded};
 use super::file::StateFile;
-use super::format::{records, table};
+use super::format::{records, run, table};
 use super::pending::Pending;
 use super::queue::{Load, Loaded, Queue, Save, Work};
 use super::record::decode;
-use crate::{Change, Space, StoreError};
+use crate::disk::Files;
+use crate::{Space, StoreError, StoreErrorKind};
 
 /// The size of the pending changes at which a checkpoint starts.
 const CHECKPOINT_BYTES: usize = 1024 * 1024;
@@ -30,6 +31,8 @@ pub struct StateDriver {
     file: StateFile,
     /// `None` during a checkpoint, and after a failure, because redb does not continue after an I/O error.
     database: Option<Database>,
+    /// Serves the loads while a full disk keeps `database` from opening.
+    read_only: Option<Database>,
     log: ChangeLog,
     pending: Pending,
     checkpoints: Checkpoints,
@@ -38,16 +41,30 @@ pub struct StateDriver {
 }
 
 impl StateDriver {
-    pub(super) fn new(
+    /// Opens the state file and the log in `files`, which `lock` has locked.
+    pub(super) fn open(
         queue: Arc<Queue>,
+        files: Arc<dyn Files>,
         file: StateFile,
-        database: Database,
-        (log, changes): (ChangeLog, Vec<Change>),
         lock: Box<dyn fmt::Debug + Send + Sync>,
-    ) -> Self {
+    ) -> Result<Self, StoreError> {
+        let read_run = |database: &Database| guarded(&file.path(), "reading", || run(&database.begin_read()?));
+        let (run, database, read_only) = match file.open() {
+            Ok(database) => (read_run(&database)?, Some(database), None),
+            Err(error) if error.kind() == StoreErrorKind::Full => {
+                let database = file.open_in_overlay()?;
+                (read_run(&database)?, None, Some(database))
+            }
+            Err(error) => return Err(error),
+        };
+        let (mut log, changes) = ChangeLog::open(files, run)?;
+        if read_only.is_some() {
+            // The number of the run may not be durable, and then no change that is appended to it would be.
+            log.require_restart();
+        }
         let mut pending = Pending::default();
         pending.add(changes);
-        Self { queue, file, database: Some(database), log, pending, checkpoints: Checkpoints::default(), _lock: lock }
+        Ok(Self { queue, file, database, read_only, log, pending, checkpoints: Checkpoints::default(), _lock: lock })
     }
 
     /// Does one step: a load, or all waiting saves together. Returns whether there was anything to do.
@@ -55,7 +72,7 @@ impl StateDriver {
         match self.queue.take() {
             None => return false,
             Some(Work::Load(Load { space, prefix, reply })) => {
-                let loaded = self.with_database("reading", |database, _| load(database, space, &prefix));
+                let loaded = self.load(space, &prefix);
                 let loaded = loaded.map(|records| self.report_damage(space, records));
                 let _ = reply.send(loaded.map(|records| self.pending.apply(records, space, &prefix)));
             }
@@ -100,6 +117,25 @@ impl StateDriver {
         self.close();
     }
 
+    fn load(&mut self, space: Space, prefix: &str) -> Result<Vec<Stored>, StoreError> {
+        let database = match self.read_only.take() {
+            Some(database) => database,
+            None => match self.with_database("reading", |database, _| load(database, space, prefix)) {
+                Err(error) if error.kind() == StoreErrorKind::Full => self.file.open_in_overlay()?,
+                loaded => return loaded,
+            },
+        };
+        let loaded = guarded(&self.file.path(), "reading", || load(&database, space, prefix));
+        self.read_only = Some(database);
+        loaded.inspect_err(|_| self.close_read_only())
+    }
+
+    fn close_read_only(&mut self) {
+        if let Some(database) = self.read_only.take() {
+            discard(database, &self.file.path());
+        }
+    }
+
     fn save(&mut self, saves: &[Save]) -> Result<(), StoreError> {
         let finished = self.checkpoints.poll();
         self.finish_checkpoint(finished);
@@ -111,10 +147,12 @@ impl StateDriver {
             tracing::warn!(path = self.file.path(), "the state file was deleted and has been written again");
         }
         let mut changes = saves.iter().flat_map(|save| &save.changes).peekable();
-        if changes.peek().is_some() {
-            if self.log.is_full() {
-                self.move_changes()?;
-            }
+        let has_changes = changes.peek().is_some();
+        // A save without changes must not report a full disk as working.
+        if self.log.must_restart() || (has_changes && self.log.is_full()) {
+            self.move_changes()?;
+        }
+        if has_changes {
             self.log.append(changes)?;
         }
         self.file.verify()
@@ -157,6 +195,8 @@ impl StateDriver {
     ) -> Result<T, StoreError> {
         let finished = self.checkpoints.wait();
         self.finish_checkpoint(finished);
+        // It must not read a file that changes.
+        self.close_read_only();
         let database = match self.database.take() {
             Some(database) => database,
             None => self.file.open()?,
@@ -207,6 +247,7 @@ fn load(database: &Database, space: Space, prefix: &str) -> Result<Vec<Stored>, 
 
 impl Drop for StateDriver {
     fn drop(&mut self) {
+        self.close_read_only();
         if self.database.is_some() {
             self.file.status.abandoned.store(true, Ordering::Release);
         }

@@ -12,6 +12,7 @@ use super::format::{Format, records, run, set_run, table, version};
 use super::record::decode;
 use crate::disk::copy::rewrite;
 use crate::disk::error::io_error;
+use crate::disk::overlay::Overlay;
 use crate::disk::{File, Files};
 use crate::{Space, StoreError, StoreErrorKind};
 
@@ -57,13 +58,25 @@ impl StateFile {
 
     /// Opens the file, or creates it.
     pub(super) fn open(&self) -> Result<Database, StoreError> {
+        let (database, length) = self.open_as_it_is()?;
+        self.compact(database, length)
+    }
+
+    /// Opens the file for reading on a full disk. redb writes when it opens a file, and these writes stay in memory.
+    pub(super) fn open_in_overlay(&self) -> Result<Database, StoreError> {
+        let file = Self::new(Arc::new(Overlay::new(Arc::clone(&self.files))), self.format);
+        file.open_as_it_is().map(|(database, _)| database)
+    }
+
+    /// Opens the file without compacting it, or creates it. Also returns its earlier length.
+    fn open_as_it_is(&self) -> Result<(Database, u64), StoreError> {
         let path = self.path();
         let failed = |error| io_error(format!("opening {path}"), error);
         // Saved records are only as durable as the name of their file.
         self.files.sync().map_err(failed)?;
         let file = match self.files.open(NAME, false) {
             Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return self.create(None),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((self.create(None)?, 0)),
             Err(error) => return Err(failed(error)),
         };
         let length = file.length().map_err(failed)?;
@@ -80,7 +93,7 @@ impl StateFile {
             database => database?,
         };
         self.format.upgrade(&database, &path)?;
-        self.compact(database, length)
+        Ok((database, length))
     }
 
     /// Rewrites a large file that is mostly free space.

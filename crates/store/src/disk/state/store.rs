@@ -5,15 +5,12 @@ use std::thread::{self, JoinHandle};
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use redb::ReadableDatabase;
 use tokio::sync::oneshot;
 
-use super::change_log::ChangeLog;
 use super::checkpoint::Checkpoints;
 use super::driver::StateDriver;
-use super::error::guarded;
 use super::file::StateFile;
-use super::format::{CURRENT, Format, run};
+use super::format::{CURRENT, Format};
 use super::queue::{Load, Queue, Request, Save, stopped};
 use crate::disk::Files;
 use crate::disk::error::io_error;
@@ -46,6 +43,9 @@ use crate::{Change, Space, StateStore, StoreError};
 /// sync failed, it is unknown what is on the disk: the store then rewrites the whole file first. It also does so when
 /// it is opened, because a sync of the previous process may have failed.
 ///
+/// The store opens on a full disk too. Loads then work, and all saves fail with
+/// [`StoreErrorKind::Full`](crate::StoreErrorKind::Full) until there is space.
+///
 /// If the folder is deleted or replaced while the store is open, saves fail with
 /// [`StoreErrorKind::Replaced`](crate::StoreErrorKind::Replaced) until it is back. A save without changes only checks
 /// that.
@@ -71,7 +71,7 @@ impl DiskState {
     /// [`StoreErrorKind::InUse`](crate::StoreErrorKind::InUse) when the folder is open already; the message names the
     /// process. [`StoreErrorKind::Damaged`](crate::StoreErrorKind::Damaged) when the file cannot be read.
     /// [`StoreErrorKind::Invalid`](crate::StoreErrorKind::Invalid) when a newer version or another program has written
-    /// the file. Others when the folder cannot be read or written.
+    /// the file. Others when the folder cannot be read or written. A full disk is no error.
     pub fn open(dir: impl AsRef<Path>) -> Result<Self, StoreError> {
         Self::open_in(Arc::new(open_folder(dir.as_ref())?))
     }
@@ -102,11 +102,8 @@ impl DiskState {
         let lock = files.lock()?;
         let file = StateFile::new(Arc::clone(&files), format);
         let path = file.path();
-        let database = file.open()?;
-        let run = guarded(&path, "reading", || run(&database.begin_read()?))?;
-        let log = ChangeLog::open(files, run)?;
         let queue = Arc::new(Queue::default());
-        let driver = StateDriver::new(Arc::clone(&queue), file, database, log, lock);
+        let driver = StateDriver::open(Arc::clone(&queue), files, file, lock)?;
         Ok((Self { queue, path, thread: None }, driver))
     }
 }

@@ -116,7 +116,7 @@ fn check(log: &mut SimulatedLog, known: &mut Known, max_bytes: usize) {
 }
 
 /// Runs the log several times, each time until the power is cut or the process is killed after a number of operations.
-/// `is_killed` decides between the two.
+/// `is_killed` decides between the two. Some of the next starts find a full disk.
 fn run(seed: u64, runs: &[u64], is_killed: fn(&mut Random) -> bool, with_errors: bool) {
     const STEPS: [DiskStep; 6] =
         [DiskStep::Read, DiskStep::Write, DiskStep::Length, DiskStep::Sync, DiskStep::Name, DiskStep::SyncNames];
@@ -141,8 +141,19 @@ fn run(seed: u64, runs: &[u64], is_killed: fn(&mut Random) -> bool, with_errors:
         } else {
             disk.restart_after_power_loss();
         }
+        let is_full = random.one_in(3);
+        disk.set_full(is_full);
         let mut log = SimulatedLog::open(&disk, &options(seed)).expect("the log opens");
         check(&mut log, &mut known, max_bytes);
+        if is_full {
+            let acknowledged = known.acknowledged.len();
+            work(&mut log, &mut known, &mut random);
+            assert_eq!(known.acknowledged.len(), acknowledged, "seed {seed}: the disk is full");
+            disk.set_full(false);
+            work(&mut log, &mut known, &mut random);
+            assert!(known.acknowledged.len() > acknowledged, "seed {seed}: there is space again");
+            check(&mut log, &mut known, max_bytes);
+        }
         if random.one_in(2) {
             log.driver.close();
         }

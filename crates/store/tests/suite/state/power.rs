@@ -1,8 +1,8 @@
 //! Cuts the power at every operation: acknowledged saves are there, and nothing else but saves that were being made.
 
 use tidegate_base::Random;
-use tidegate_store::Change;
 use tidegate_store::disk::SimulatedDisk;
+use tidegate_store::{Change, StoreErrorKind};
 
 use super::{Records, SimulatedState, apply, changes};
 
@@ -27,7 +27,8 @@ impl Expected {
     }
 }
 
-/// Opens the store, checks its records and saves, sometimes several changes at once, until the power is cut.
+/// Opens the store, checks its records and saves, sometimes several changes at once, until the power is cut. Some runs
+/// start on a full disk.
 fn run(disk: &SimulatedDisk, expected: &mut Expected, random: &mut Random, restart: fn(&SimulatedDisk), context: &str) {
     while random.below(2) == 0 {
         disk.lose_power_after(random.below(40));
@@ -36,8 +37,17 @@ fn run(disk: &SimulatedDisk, expected: &mut Expected, random: &mut Random, resta
         }
         restart(disk);
     }
+    let is_full = random.one_in(3);
+    disk.set_full(is_full);
     let mut state = SimulatedState::open(disk).unwrap_or_else(|error| panic!("{context}: {error}"));
     expected.check(state.records(), context);
+    if is_full {
+        for changes in [changes(random), Vec::new()] {
+            assert_eq!(state.save(&changes).map_err(|error| error.kind()), Err(StoreErrorKind::Full), "{context}");
+            expected.check(state.records(), context);
+        }
+        disk.set_full(false);
+    }
     disk.lose_power_after(random.below(120));
     for _ in 0..random.below(12) {
         let group: Vec<_> = (0..=random.below(3)).map(|_| changes(random)).collect();
