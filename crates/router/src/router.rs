@@ -16,7 +16,7 @@ use tidegate_store::{EventLog, MemoryLog, MemoryState, StateStore};
 use tokio::runtime;
 use tokio::sync::{mpsc, watch};
 
-use crate::engine::{Channels, Engine, SourceState};
+use crate::engine::{Channels, Engine, SourceState, StoreLocation};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
 use crate::lease::{FencedState, LeaseWatch, STOPPED};
@@ -82,6 +82,7 @@ pub struct RouterBuilder {
     pub(crate) shard: Option<Name>,
     pub(crate) agent: Option<Name>,
     pub(crate) state_identity: String,
+    pub(crate) store_location: StoreLocation,
     pub(crate) is_takeover: bool,
     pub(crate) is_volatile: bool,
 }
@@ -120,6 +121,7 @@ impl Default for RouterBuilder {
             shard: None,
             agent: None,
             state_identity: String::new(),
+            store_location: StoreLocation::default(),
             is_takeover: false,
             is_volatile: true,
         }

@@ -9,6 +9,7 @@ use tidegate_store::{
     Change, DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind,
 };
 
+use crate::engine::StoreLocation;
 use crate::stores::{ISSUES_MARK, MARK};
 use crate::{Records, RouterBuilder};
 
@@ -27,6 +28,7 @@ pub struct StateDir {
     records: Records,
     /// The creation time of a subdirectory, which a copy does not keep. The directory itself can be a mount point.
     identity: String,
+    location: StoreLocation,
 }
 
 impl StateDir {
@@ -38,7 +40,8 @@ impl StateDir {
     /// Opens the stores in `dir` and creates missing folders. The log for logs and metrics has at most `bulk_bytes`.
     ///
     /// # Errors
-    /// When the folder is in use, damaged or not writable.
+    /// When the folder is in use, damaged or not writable. A full disk is no error: the stores can then be read, and accept
+    /// writes once there is space.
     pub async fn open(dir: impl AsRef<Path> + Send, bulk_bytes: u64) -> Result<Self, StoreError> {
         let dir = dir.as_ref().to_path_buf();
         let folder = dir.clone();
@@ -66,7 +69,9 @@ impl StateDir {
         let created = dir.join(Self::BULK).metadata().and_then(|metadata| metadata.created()).ok();
         let age = created.and_then(|created| created.duration_since(std::time::UNIX_EPOCH).ok());
         let identity = age.map(|age| age.as_micros().to_string()).unwrap_or_default();
-        Ok(Self { journal, bulk, state, records, identity })
+        let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().map(|name| name.trim().to_owned());
+        let location = StoreLocation { machine, directory: Some(std::path::absolute(&dir).unwrap_or(dir)) };
+        Ok(Self { journal, bulk, state, records, identity, location })
     }
 
     /// Returns stores with this log for logs and metrics, and another state, such as one in a database.
@@ -80,6 +85,7 @@ impl StateDir {
             records: Records::new(Arc::clone(&state)),
             state,
             identity: String::new(),
+            location: self.location.clone(),
         }
     }
 
@@ -105,7 +111,8 @@ impl StateDir {
     /// Makes `router` use these stores.
     pub fn attach(&self, router: RouterBuilder) -> RouterBuilder {
         let router = router.with_storage(Arc::clone(&self.bulk), Arc::clone(&self.state));
-        let router = router.with_state_identity(self.identity.clone());
+        let mut router = router.with_state_identity(self.identity.clone());
+        router.store_location = self.location.clone();
         match &self.journal {
             Some(journal) => router.with_journal(Arc::clone(journal)),
             None => router,

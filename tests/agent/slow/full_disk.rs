@@ -8,13 +8,14 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use tidegate::event::{Event, Notification};
+use tidegate_testkit::model::SlackMessage;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::common::http::get;
 use crate::common::site::{Agent, Site};
 use crate::common::slack::Slack;
-use crate::common::{TIME_LIMIT, assert_contains, wait_until};
+use crate::common::{TIME_LIMIT, wait_until};
 use crate::feed::{Feed, notification};
 
 /// A volume of 4 MiB over the state folder, in the mount namespace of a process.
@@ -152,11 +153,9 @@ async fn events_acknowledged_on_a_full_disk_outlive_a_kill() {
     wait_until_storage_fails(&agent).await;
     agent.kill();
 
-    let (code, output) = site.start().wait().await;
-    assert_eq!(code, Some(1), "{output}");
-    assert_contains(&output, &["cannot use the state in", "free some space"]);
-    volume.free();
     let agent = site.start();
+    wait_until_storage_fails(&agent).await;
+    volume.free();
     sending.await.expect("acknowledged");
     feed.fill("/data", 0.5).await;
     let messages = || {
@@ -166,5 +165,52 @@ async fn events_acknowledged_on_a_full_disk_outlive_a_kill() {
     wait_until("all delivered", || messages().len() >= 21).await;
     wait_until("closed", || messages().iter().any(|message| message.mentions("/data") && message.is_green())).await;
     assert_eq!(messages().len(), 21);
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn agent_starts_on_a_full_disk_and_alerts() {
+    tokio::join!(start_without_space(false), start_without_space(true));
+}
+
+async fn start_without_space(has_crashed: bool) {
+    let slack = Slack::start().await;
+    let (site, feed) = Feed::site(&slack.integration("ops", ""));
+    let Some(volume) = Volume::mount(&site) else { return };
+    let site = site.with_mounts_of(volume.holder.id());
+    let agent = site.start();
+    feed.fill("/data", 0.95).await;
+    wait_until("open", || slack.is_open()).await;
+    // The delivery is saved with it.
+    feed.notify("before").await;
+    wait_until("delivered", || slack.service.all().len() == 2).await;
+    sleep(Duration::from_secs(2)).await;
+    if has_crashed {
+        agent.kill();
+    } else {
+        agent.stop().await;
+    }
+    volume.fill();
+
+    let agent = site.start();
+    let sending = tokio::spawn({
+        let feed = feed.clone();
+        async move { feed.fill("/new", 0.95).await }
+    });
+    let alerts = |text| slack.service.all().into_iter().filter(|one| one.mentions(text)).collect::<Vec<_>>();
+    wait_until("the new alert", || !alerts("/new").is_empty()).await;
+    wait_until("the alert about the store", || !alerts("store-failing").is_empty()).await;
+    assert!(alerts("store-failing")[0].mentions(&site.path("state").display().to_string()));
+
+    volume.free();
+    sending.await.expect("acknowledged");
+    for path in ["/data", "/new"] {
+        feed.fill(path, 0.5).await;
+    }
+    for text in ["/data", "/new", "store-failing"] {
+        wait_until(text, || alerts(text).iter().all(SlackMessage::is_green)).await;
+        assert_eq!(alerts(text).len(), 1, "{text}");
+    }
+    site.succeed(&["status"]);
     agent.stop().await;
 }

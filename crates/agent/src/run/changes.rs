@@ -5,6 +5,8 @@ use std::path::Path;
 
 use tidegate::config::ChangedSection;
 
+use crate::run::private_file;
+
 /// The file in the state folder with the summary of the last start.
 const FILE: &str = "last-start.txt";
 
@@ -28,7 +30,7 @@ pub(crate) fn describe(title: String, changed: &[ChangedSection], dir: Option<&P
 fn since_last_summary(dir: &Path, summary: &str) -> String {
     let file = dir.join(FILE);
     let before = std::fs::read_to_string(&file).unwrap_or_else(|_| summary.to_owned());
-    if let Err(error) = std::fs::write(&file, summary) {
+    if let Err(error) = private_file::replace(&file, summary.as_bytes()) {
         tracing::warn!(%error, file = %file.display(), "cannot save the summary of the configuration");
     }
     missing(&before, summary, '-') + &missing(summary, &before, '+')

@@ -95,21 +95,8 @@ pub(crate) async fn serve(
     responder: watch::Receiver<Responder>,
     reloads: mpsc::Sender<reload::Request>,
 ) {
-    use std::os::unix::fs::PermissionsExt as _;
     let path = socket(&dir);
-    let _ = std::fs::remove_file(&path); // usually there is none
-    let bound = tokio::net::UnixListener::bind(&path).and_then(|listener| {
-        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
-        Ok(listener)
-    });
-    let listener = match bound {
-        Ok(listener) => listener,
-        Err(error) => {
-            let path = path.display();
-            tracing::warn!(%path, %error, "no control socket: `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
-            return;
-        }
-    };
+    let Some(listener) = listen(&path).await else { return };
     let _remove = RemoveFile(path);
     loop {
         match listener.accept().await {
@@ -123,6 +110,30 @@ pub(crate) async fn serve(
             Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
         }
     }
+}
+
+/// Creates the socket. On a full disk, it waits for space.
+#[cfg(unix)]
+async fn listen(path: &Path) -> Option<tokio::net::UnixListener> {
+    use std::io::ErrorKind::{NotFound, QuotaExceeded, StorageFull};
+    use std::os::unix::fs::PermissionsExt as _;
+    let bind = || {
+        let _ = std::fs::remove_file(path); // usually there is none
+        let listener = tokio::net::UnixListener::bind(path)?;
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
+        Ok::<_, std::io::Error>(listener)
+    };
+    let mut bound = bind();
+    if let Err(error) = &bound {
+        let path = path.display();
+        tracing::warn!(%path, %error, "no control socket: `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
+    }
+    // The directory is missing if there was no space for it.
+    while bound.as_ref().is_err_and(|error| matches!(error.kind(), StorageFull | QuotaExceeded | NotFound)) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        bound = bind().inspect(|_| tracing::info!("the control socket is available"));
+    }
+    bound.ok()
 }
 
 #[cfg(not(unix))]

@@ -14,7 +14,7 @@ pub(crate) const LOGS: [&str; 2] = [StateDir::JOURNAL, StateDir::BULK];
 
 /// All files and folders in the state folder.
 #[cfg(unix)]
-const FILES: [&str; 17] = [
+const FILES: [&str; 18] = [
     "bulk",
     "control.sock",
     "database-id",
@@ -22,6 +22,7 @@ const FILES: [&str; 17] = [
     "integrations.new",
     "integrations.toml",
     "journal",
+    "last-start.new",
     "last-start.txt",
     "last-tests.json",
     "last-tests.new",

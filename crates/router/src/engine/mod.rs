@@ -49,6 +49,7 @@ use self::listeners::Listeners;
 use self::mutes::Mutes;
 pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
+pub(crate) use self::storage::StoreLocation;
 use self::storage::{Ended, LAST_SAVE, Settled, Storage, store_issue};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input};
@@ -150,8 +151,8 @@ impl Engine {
     async fn stop(&mut self, grace: Duration) -> Result<Leftover, RouterError> {
         if self.storage.begin_stop() {
             // The issue may have been sent without being saved. Nobody would close it later.
-            let cause = "tidegate was stopped while the store failed, and no longer checks it.";
-            self.step(|engine| engine.issues.close_own(store_issue::key(), cause));
+            let cause = self.storage.location().cause_of_stop();
+            self.step(|engine| engine.issues.close_own(store_issue::key(), &cause));
         }
         if !self.integrations.is_handing_over() {
             // A short program may never run again.

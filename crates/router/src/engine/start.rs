@@ -13,6 +13,7 @@ use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::history::History;
 use super::integrations::Integrations;
+use super::integrations::NextSave;
 use super::issue_counts::IssueCounts;
 use super::issues::Issues;
 use super::listeners::Listeners;
@@ -46,7 +47,7 @@ impl Engine {
         let mut sources =
             Sources::new(parts.sources, is_shared, queue, parts.random.fork()).with_alerts(parts.alert_source);
         let marks = stores.bulk.marks().await.map_err(unreadable)?;
-        let mut storage = Storage::new(stores.clone(), is_shared, parts.reserve, &handle);
+        let mut storage = Storage::new(stores.clone(), parts.store_location, is_shared, parts.reserve, &handle);
         let unsaved = storage.restore_log_issues(&marks);
         sources.restore(&saved, marks, issues.was_shared()).map_err(unreadable)?;
         let mut engine = Self {
@@ -95,7 +96,8 @@ impl Engine {
         for integration in integrations {
             let context = format!("cannot read the deliveries of the integration `{}`", integration.name());
             self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
-            let save = self.next_save(integration.name());
+            // The next start has the same destination, so a full disk need not hold its alerts.
+            let save = NextSave { number: 0, ..self.next_save(integration.name()) };
             let effects = self.integrations.load(integration, events, save, self.issues.latest()).await;
             self.apply(effects.map_err(|error| failed(context, error))?);
         }

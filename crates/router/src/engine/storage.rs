@@ -29,6 +29,7 @@ use self::pace::Pace;
 pub(super) use self::pace::{MAX_WAIT, Paced};
 pub(super) use self::requests::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use self::requests::{UnsavedRequests, not_saved};
+pub(crate) use self::store_issue::StoreLocation;
 pub(super) use self::store_issue::{Store, StoreFault};
 use self::writer::{Batch, Writer, Written};
 use super::effects::Effects;
@@ -44,6 +45,7 @@ const STORE_CHECK: TimeDelta = TimeDelta::seconds(10);
 
 pub(super) struct Storage {
     stores: Stores,
+    location: StoreLocation,
     state: Writer<Changes>,
     bulk: Writer<Lines>,
     requests: UnsavedRequests,
@@ -95,9 +97,16 @@ pub(super) enum Settled {
 }
 
 impl Storage {
-    pub(super) fn new(stores: Stores, is_shared: bool, reserve: usize, handle: &Handle) -> Self {
+    pub(super) fn new(
+        stores: Stores,
+        location: StoreLocation,
+        is_shared: bool,
+        reserve: usize,
+        handle: &Handle,
+    ) -> Self {
         Self {
             stores,
+            location,
             state: Writer::new(if is_shared { Store::SharedState } else { Store::State }),
             bulk: Writer::new(Store::Bulk),
             requests: UnsavedRequests::default(),
@@ -114,6 +123,10 @@ impl Storage {
             deleted_before: Position::START,
             deletions: JoinSet::new(),
         }
+    }
+
+    pub(super) fn location(&self) -> &StoreLocation {
+        &self.location
     }
 
     pub(super) fn saves(&self) -> Saves {
@@ -346,7 +359,8 @@ impl Storage {
         if self.state.fault().is_some_and(|fault| fault.has_lasted(now)) {
             self.unsaved = Unsaved::SendNewIssues;
         }
-        let condition = store_issue::condition(self.faults(reads), has_issue, &mut self.well_since, now);
+        let condition =
+            store_issue::condition(self.faults(reads), &self.location, has_issue, &mut self.well_since, now);
         Effects::of_reports(condition.map(|condition| (store_issue::key(), condition)))
     }
 

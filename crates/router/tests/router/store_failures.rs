@@ -146,6 +146,39 @@ async fn a_router_that_stops_while_the_state_fails_closes_the_issue_about_it() {
     assert_eq!(error.kind(), RouterErrorKind::Store);
     lost.await.expect("no panic");
     assert_eq!(sink.accepted(), [OPEN, CLOSED]);
+    assert!(last_issue(&sink).cause.starts_with("The store still fails. tidegate has stopped"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stop_closes_the_alert_about_a_second_failure() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &sink))).await;
+    for fails in [true, false, true] {
+        world.state.fail_saves(fails);
+        wait(45).await;
+    }
+    router.end().await.expect_err("the close is not saved");
+    assert_eq!(sink.accepted(), [OPEN, CLOSED, OPEN, CLOSED]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_saved_alert_about_the_store_stays_open_across_a_restart() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let all = || Integration::new("all", sink.clone(), Subscription::new(EventKinds::ALL));
+    let router = run(world.router().with_integration(all())).await;
+    world.bulk.fail_appends(usize::MAX);
+    let _line = publish(&router, world.line("one"));
+    wait(15).await;
+    world.state.fail_saves(true);
+    wait(30).await;
+    router.end().await.expect_err("the close is not saved");
+    let _router = run(world.router().with_integration(all())).await;
+    wait(60).await;
+    assert_eq!(sink.accepted(), [OPEN]);
+    world.bulk.fail_appends(0);
+    world.state.fail_saves(false);
+    wait(60).await;
+    assert_eq!(sink.accepted().last().map(String::as_str), Some(CLOSED));
 }
 
 #[tokio::test(start_paused = true)]

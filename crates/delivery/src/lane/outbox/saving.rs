@@ -17,7 +17,8 @@ pub enum Unsaved {
     Wait,
     /// New issues. Later events wait: after a crash, an older one would follow them.
     SendNewIssues,
-    /// Also the close of the issue for the failing store, because the router stops.
+    /// Also the close of the alert about the failing store, because the router stops. If that alert is saved, it stays open
+    /// for the next router.
     SendLastWord,
 }
 
@@ -44,7 +45,9 @@ impl Saving {
         entry.is_saved(durable)
             || (self.sends_pages && (entry.has_page() || entry.closes_unsaved_alert(durable.max(self.maybe_durable))))
             || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_held)
-            || (unsaved == Unsaved::SendLastWord && entry.issue().is_some_and(|key| **key.kind() == *STORE_FAILING))
+            || (unsaved == Unsaved::SendLastWord
+                && entry.issue().is_some_and(|key| **key.kind() == *STORE_FAILING)
+                && entry.closes_unsaved_alert(durable))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::path::PathBuf;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, IssueDetails};
@@ -35,6 +36,29 @@ impl fmt::Display for Store {
             Self::State => "store for issues and notifications",
             Self::SharedState => "database for issues and notifications",
         })
+    }
+}
+
+/// The location of the stores, as far as it is known.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct StoreLocation {
+    pub(crate) machine: Option<String>,
+    pub(crate) directory: Option<PathBuf>,
+}
+
+impl StoreLocation {
+    /// Returns the cause with which a stop closes the issue.
+    pub(crate) fn cause_of_stop(&self) -> String {
+        format!("The store still fails. {} has stopped, and no longer checks it.{}", self.program(), self.note())
+    }
+
+    fn program(&self) -> String {
+        self.machine.as_ref().map_or_else(|| "tidegate".to_owned(), |machine| format!("tidegate on {machine}"))
+    }
+
+    /// Returns the sentence with the directory, after a space.
+    fn note(&self) -> String {
+        self.directory.as_ref().map(|path| format!(" The state directory is {}.", path.display())).unwrap_or_default()
     }
 }
 
@@ -85,6 +109,7 @@ pub(crate) fn key() -> IssueKey {
 /// Returns the condition of the issue, if there is a new one. `well_since`: since when all stores work.
 pub(super) fn condition(
     mut store_faults: Vec<StoreFault>,
+    location: &StoreLocation,
     is_open: bool,
     well_since: &mut Option<DateTime<Utc>>,
     now: DateTime<Utc>,
@@ -99,10 +124,10 @@ pub(super) fn condition(
         return ((now - since).abs() >= STEADY).then(|| Condition::cleared("All stores accept writes again."));
     }
     *well_since = None;
-    (!lasting.is_empty()).then(|| Condition::Met(details(&lasting)))
+    (!lasting.is_empty()).then(|| Condition::Met(details(&lasting, location)))
 }
 
-fn details(lasting: &[StoreFault]) -> IssueDetails {
+fn details(lasting: &[StoreFault], location: &StoreLocation) -> IssueDetails {
     let sentence = |fault: &StoreFault| {
         let store = fault.store;
         let since = fault.since.format("%Y-%m-%d %H:%M UTC");
@@ -113,8 +138,8 @@ fn details(lasting: &[StoreFault]) -> IssueDetails {
     };
     let cause: Vec<String> = lasting.iter().map(sentence).collect();
     let summary = match lasting {
-        [only] => format!("The {} fails", only.store),
-        _ => "The stores fail".to_owned(),
+        [only] => format!("{} cannot use its {}", location.program(), only.store),
+        _ => format!("{} cannot use its stores", location.program()),
     };
     let (shared, local): (Vec<_>, Vec<_>) = lasting.iter().partition(|fault| fault.store == Store::SharedState);
     let kinds: Vec<StoreErrorKind> = local.iter().filter_map(|fault| fault.kind).collect();
@@ -124,7 +149,7 @@ fn details(lasting: &[StoreFault]) -> IssueDetails {
     IssueDetails {
         severity: if is_only_bulk { Severity::Warning } else { Severity::Error },
         summary,
-        cause: cause.join(" "),
+        cause: cause.join(" ") + &if local.is_empty() { String::new() } else { location.note() },
         remedy: remedies.join(" ").into(),
         evidence: Vec::new(),
     }
@@ -153,10 +178,15 @@ mod tests {
     fn the_cause_has_one_sentence_for_each_store() {
         let since = DateTime::UNIX_EPOCH;
         let store_faults = vec![StoreFault::late(Store::Bulk, since); 5];
-        let Some(Condition::Met(details)) = condition(store_faults, false, &mut None, since + LASTING) else {
+        let location = StoreLocation { machine: Some("db1".into()), directory: Some("/state".into()) };
+        let Some(Condition::Met(details)) = condition(store_faults, &location, false, &mut None, since + LASTING)
+        else {
             panic!("met")
         };
-        assert_eq!(details.summary, "The store for logs and metrics fails");
-        assert_eq!(details.cause, "The store for logs and metrics has not responded since 1970-01-01 00:00 UTC.");
+        assert_eq!(details.summary, "tidegate on db1 cannot use its store for logs and metrics");
+        assert_eq!(
+            details.cause,
+            "The store for logs and metrics has not responded since 1970-01-01 00:00 UTC. The state directory is /state."
+        );
     }
 }
