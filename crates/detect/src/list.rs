@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use tidegate_event::internal::{NAMED_VOLUME, NAMED_VOLUME_COUNT};
 use tidegate_event::{Name, Resource, Sample};
 
 use crate::kinds::metrics::{CONSUMER_COUNT, CONSUMER_LISTED};
@@ -38,6 +39,16 @@ pub(crate) const VOLUMES: List = List {
     part: None,
     is_cluster: false,
     cause: "The volume was unmounted or replaced: the node no longer lists it.",
+    reasons: &[],
+};
+
+/// The list of a node agent. The router closes the issues of a local source itself.
+pub(crate) const NAMED_VOLUMES: List = List {
+    entry: Some(NAMED_VOLUME),
+    count: NAMED_VOLUME_COUNT,
+    part: None,
+    is_cluster: false,
+    cause: "The volume was removed from `volumes` of the node agent.",
     reasons: &[],
 };
 

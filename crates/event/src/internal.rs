@@ -207,6 +207,11 @@ pub const SERIES_ENDED: &str = "tidegate.series_ended";
 /// The label with the metric of a series that has [ended](SERIES_ENDED).
 pub const METRIC_LABEL: &str = "__name__";
 
+/// The metric of each volume in `volumes` of a node agent. Only detectors receive it.
+pub const NAMED_VOLUME: &str = "tidegate.named_volume";
+/// The metric that follows those of [`NAMED_VOLUME`], with their number.
+pub const NAMED_VOLUME_COUNT: &str = "tidegate.named_volume_count";
+
 /// Returns the value of a sample for a measurement. A sample is finite, so the largest number stands for an infinity.
 pub fn saturate(value: f64) -> f64 {
     value.clamp(f64::MIN, f64::MAX)

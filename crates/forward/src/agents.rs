@@ -10,14 +10,15 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde::{Deserialize, Serialize};
 use tidegate_base::{Clock, SystemClock};
-use tidegate_event::{Cursor, Event, Name, Resource, Signal};
+use tidegate_event::{Cursor, Event, Name, Resource, Signal, text};
 use tidegate_source::{Ack, Intake, Source, SourceError};
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use crate::nodes::{Expected, Nodes};
 use crate::positions::Positions;
-use crate::wire::{Batch, Item, Pulse, gap_of};
+use crate::volumes::UsedLists;
+use crate::wire::{Batch, Item, MAX_NAME, Pulse, gap_of, has_valid_names};
 
 /// The default interval, as for the source `host`.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -30,8 +31,9 @@ const MAX_WAITING: usize = 16;
 
 /// A source that receives the samples and log records of node agents. Cheap to clone.
 ///
-/// It ignores repeated events, and samples that are older than 30 s. At each interval, it reports the silent nodes to the
-/// detector `not-measured`. Its cursor has the nodes and the position of each sender.
+/// It ignores repeated events, samples that are older than 30 s, and events whose cluster or node has a name of more than
+/// 255 bytes. At each interval, it reports the silent nodes to the detector `not-measured`. Its cursor has the nodes and
+/// the position of each sender.
 #[derive(Clone)]
 pub struct Agents {
     name: Name,
@@ -151,6 +153,8 @@ impl fmt::Debug for Agents {
 struct State {
     positions: Positions,
     nodes: Nodes,
+    #[serde(skip)]
+    lists: UsedLists,
 }
 
 impl State {
@@ -174,21 +178,26 @@ impl State {
 
     fn accept(&mut self, Batch { sent_at, mut items }: Batch, agents: &Agents) -> Vec<Signal> {
         let now = agents.clock.system_time();
+        remove_long_names(&mut items);
         self.positions.keep_new(&mut items, now);
         let mut signals = Vec::with_capacity(items.len());
         for Item { mut event, position } in items {
             let age = sent_at - event.at();
             let is_current = age <= MAX_AGE;
-            if let Some(pulse) = Pulse::of(&event) {
+            if let Some(mut pulse) = Pulse::of(&event) {
+                if let Some(list) = pulse.volumes.take().filter(|_| is_current) {
+                    signals.extend(self.lists.use_once(&pulse.node, list, now));
+                }
                 self.nodes.observe(pulse, is_current, position.is_some(), &agents.expected, now);
             } else if let Some(gap) = gap_of(&event) {
                 // A source reports a gap only once, so an old one may still apply.
                 signals.push(gap);
             } else if is_current || matches!(event, Event::Log(_)) {
-                if let Event::Metric(sample) = &mut event
-                    && (now - sent_at).abs() > MAX_SKEW
-                {
-                    sample.at = now - age.max(TimeDelta::zero());
+                if let Event::Metric(sample) = &mut event {
+                    self.lists.observe(sample);
+                    if (now - sent_at).abs() > MAX_SKEW {
+                        sample.at = now - age.max(TimeDelta::zero());
+                    }
                 }
                 signals.push(event.into());
             }
@@ -199,5 +208,18 @@ impl State {
     fn to_cursor(&self) -> Cursor {
         // Serializing texts and integers cannot fail.
         Cursor::new(serde_json::to_string(self).unwrap_or_default())
+    }
+}
+
+/// Removes the events whose names are too long. Refusing the batch would lose the others too.
+fn remove_long_names(items: &mut Vec<Item>) {
+    let removed: Vec<Item> = items.extract_if(.., |item| !has_valid_names(item.event.resource())).collect();
+    if let Some(first) = removed.first() {
+        let (events, first) = (removed.len(), text::line(&first.event.resource().to_string(), 100));
+        tracing::warn!(
+            events,
+            first,
+            "dropped events of a node agent: `cluster` or `node` has more than {MAX_NAME} bytes"
+        );
     }
 }

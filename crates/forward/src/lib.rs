@@ -15,8 +15,10 @@ mod reporter;
 mod sink;
 #[cfg(test)]
 mod tests;
+mod volumes;
 mod wire;
 
 pub use agents::{Agents, SubmitError};
 pub use reporter::NodeReporter;
 pub use sink::{Forwarder, ForwarderConfig, registration};
+pub use wire::has_valid_names;

@@ -8,12 +8,10 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Resource, Sample, Signal, figure};
 
 use crate::reporter::MAX_PERIOD;
-use crate::wire::Pulse;
+use crate::wire::{MAX_NAME, Pulse};
 
 /// The number of nodes from which only listed ones are added.
 pub(crate) const MAX_NODES: usize = 1000;
-/// The longest name of a cluster or node, in bytes.
-const MAX_NAME: usize = 255;
 /// The time for batching and sending a pulse.
 const DELAY: Duration = Duration::from_secs(2);
 /// The further time for a pulse that travels with the log lines, in milliseconds. It covers the waits between retries.
@@ -155,8 +153,7 @@ impl Nodes {
         if expected.removed.contains(&pulse.node) {
             return;
         }
-        let names = [&pulse.node.cluster, &pulse.node.node, &pulse.node.part];
-        let has_room = self.0.len() < MAX_NODES && names.into_iter().flatten().all(|name| name.len() <= MAX_NAME);
+        let has_room = self.0.len() < MAX_NODES && pulse.node.part.as_ref().is_none_or(|name| name.len() <= MAX_NAME);
         if !has_room && !self.0.contains_key(&pulse.node) {
             tracing::warn!(node = %pulse.node, "too many nodes, or the name is too long; add this node to `nodes`");
             return;

@@ -7,17 +7,20 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_event::Resource;
 
 use crate::wire::{Item, Pulse};
 
-/// The most logs with a position. A further one replaces the one that has been silent for the longest time.
-pub(crate) const MAX_LOGS: usize = 1000;
+/// The most positions. A further one replaces the one that has been silent for the longest time.
+pub(crate) const MAX_LOGS: usize = 2000;
 
-/// The positions, by the identity of the sender's log.
+/// The positions, by the [`key`] of the sender's log and node.
+///
+/// Up to version 0.1.5, the key was the identity of the log. Each node of that log starts at such a position.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Positions(BTreeMap<u64, Position>);
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Position {
     /// The position after the last accepted event.
     next: u64,
@@ -27,35 +30,44 @@ struct Position {
     seen: i64,
 }
 
+/// Returns the key for a node in a log. A copy of a state directory has the same log, but another node.
+fn key(log: u64, node: &Resource) -> u64 {
+    let names = [&node.cluster, &node.node].map(|name| name.as_deref().unwrap_or_default());
+    let bytes = log.to_le_bytes().into_iter().chain(names.into_iter().flat_map(|name| name.bytes().chain([0xff])));
+    // FNV-1a, because the keys are saved.
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+}
+
 impl Positions {
     /// Removes the items that were accepted before, and advances the positions.
     pub(crate) fn keep_new(&mut self, items: &mut Vec<Item>, now: DateTime<Utc>) {
         for item in &*items {
-            self.forget_restored(item);
+            self.forget_restored(item, now);
         }
+        let last = items.iter().rev().find_map(|item| item.position);
         items.retain(|item| self.advance(item, now));
+        // No later batch repeats an event from before the upgrade.
+        if let Some((log, number)) = last
+            && self.0.get(&log).is_some_and(|former| number >= former.next)
+        {
+            self.0.remove(&log);
+        }
     }
 
-    /// Forgets the position of a log that was restored from a backup. Such a log has a new pulse at an old position.
-    fn forget_restored(&mut self, item: &Item) {
+    /// Resets the position in a log that was restored from a backup. Such a log has a new pulse at an old position.
+    fn forget_restored(&mut self, item: &Item, now: DateTime<Utc>) {
         let (Some((log, number)), Some(pulse)) = (item.position, Pulse::of(&item.event)) else { return };
-        if self.0.get(&log).is_some_and(|known| number < known.next && pulse.at.timestamp_millis() > known.pulse) {
+        let known = self.position(log, &pulse.node, now);
+        if number < known.next && pulse.at.timestamp_millis() > known.pulse {
             tracing::warn!(node = %pulse.node, "the state folder of a node agent was restored or copied");
-            self.0.remove(&log);
+            *known = Position { seen: known.seen, ..Position::default() };
         }
     }
 
     /// Returns whether the item is new.
     fn advance(&mut self, item: &Item, now: DateTime<Utc>) -> bool {
         let Some((log, number)) = item.position else { return true };
-        if self.0.len() >= MAX_LOGS
-            && !self.0.contains_key(&log)
-            && let Some((&oldest, _)) = self.0.iter().min_by_key(|(_, position)| position.seen)
-        {
-            self.0.remove(&oldest);
-        }
-        let position = self.0.entry(log).or_default();
-        position.seen = now.timestamp();
+        let position = self.position(log, item.event.resource(), now);
         if number < position.next {
             return false;
         }
@@ -64,5 +76,20 @@ impl Positions {
             position.pulse = position.pulse.max(pulse.at.timestamp_millis());
         }
         true
+    }
+
+    /// Returns the position of a node that has sent an event, and adds it if it is missing.
+    fn position(&mut self, log: u64, node: &Resource, now: DateTime<Utc>) -> &mut Position {
+        let key = key(log, node);
+        let first = self.0.get(&log).copied().unwrap_or_default();
+        if self.0.len() >= MAX_LOGS
+            && !self.0.contains_key(&key)
+            && let Some((&oldest, _)) = self.0.iter().min_by_key(|(_, position)| position.seen)
+        {
+            self.0.remove(&oldest);
+        }
+        let position = self.0.entry(key).or_insert(first);
+        position.seen = now.timestamp();
+        position
     }
 }

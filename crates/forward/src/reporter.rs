@@ -1,7 +1,7 @@
 //! Reports the state of a node agent's sources as samples.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -9,6 +9,7 @@ use futures::future::{self, join_all};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::error::describe;
 use tidegate_base::{Clock, SystemClock};
+use tidegate_event::internal::Audience;
 use tidegate_event::{Cursor, Event, Resource, Signal};
 use tidegate_sink::Sink;
 use tidegate_source::{Intake, Source, SourceError};
@@ -16,6 +17,7 @@ use tokio::sync::broadcast;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use crate::live::LiveQueue;
+use crate::volumes::VolumeList;
 use crate::wire::{MAX_ITEMS, Pulse, gap_sample};
 
 /// The longest time between two pulses.
@@ -40,6 +42,7 @@ struct SourceState {
     node: Resource,
     interval: Option<Duration>,
     problem: Mutex<Option<String>>,
+    volumes: Mutex<Option<VolumeList>>,
 }
 
 impl SourceState {
@@ -51,6 +54,10 @@ impl SourceState {
     fn problem(&self) -> Option<String> {
         self.problem.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
+
+    fn volumes(&self) -> MutexGuard<'_, Option<VolumeList>> {
+        self.volumes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl NodeReporter {
@@ -61,8 +68,8 @@ impl NodeReporter {
         Self { sources: Vec::new(), live, queues, has_local_samples: false, clock: Arc::new(SystemClock::new()) }
     }
 
-    /// Sets whether the sources that are added later also submit their samples to this router, for its detectors and
-    /// other integrations. They then take room in the batches of log lines. Default: `false`.
+    /// Sets whether the other integrations of this router also receive the samples of the sources that are added later.
+    /// They then take room in the batches of log lines. Default: `false`.
     pub fn with_local_samples(self, has_local_samples: bool) -> Self {
         Self { has_local_samples, ..self }
     }
@@ -75,7 +82,13 @@ impl NodeReporter {
     /// Adds a source of `node`, and returns a replacement that also submits its gaps as samples. `interval` is the time
     /// between two measurements, or `None` for a source of logs.
     pub fn watch<S: Source>(&mut self, source: S, node: Resource, interval: Option<Duration>) -> impl Source + use<S> {
-        let state = Arc::new(SourceState { name: source.name().to_owned(), node, interval, problem: Mutex::default() });
+        let state = Arc::new(SourceState {
+            name: source.name().to_owned(),
+            node,
+            interval,
+            problem: Mutex::default(),
+            volumes: Mutex::default(),
+        });
         self.sources.push(Arc::clone(&state));
         let (live, clock) = (self.live.clone(), Arc::clone(&self.clock));
         Watched { source, state, live, has_local_samples: self.has_local_samples, clock }
@@ -92,17 +105,19 @@ impl NodeReporter {
         let mut pulses: Vec<Pulse> = Vec::new();
         for source in &self.sources {
             let (node, interval, problem) = (source.node.clone(), source.interval, source.problem());
+            let volumes = source.volumes().clone();
             if let Some(pulse) = pulses.iter_mut().find(|pulse| pulse.node == node) {
                 pulse.interval = pulse.interval.max(interval);
                 pulse.problem = pulse.problem.take().or(problem);
+                pulse.volumes = pulse.volumes.take().or(volumes);
             } else {
                 let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
-                pulses.push(Pulse { node, at, period, interval, problem, is_in_kubernetes });
+                pulses.push(Pulse { node, at, period, interval, problem, is_in_kubernetes, volumes });
             }
         }
-        let signals: Vec<_> = pulses.into_iter().filter_map(Pulse::into_signal).collect();
-        send_samples(&self.live, &signals);
-        Intake::new(signals)
+        let live: Vec<_> = pulses.iter().cloned().filter_map(Pulse::into_signal).collect();
+        send_samples(&self.live, &live);
+        Intake::new(pulses.into_iter().filter_map(|pulse| Pulse { volumes: None, ..pulse }.into_signal()).collect())
     }
 }
 
@@ -112,6 +127,13 @@ fn send_samples(live: &broadcast::Sender<Arc<Event>>, signals: &[Signal]) {
             // It fails only if there is no sink.
             let _ = live.send(Arc::new(event.clone()));
         }
+    }
+}
+
+/// Keeps a sample out of the log of the local router. That router still needs it to see the end of a gap.
+fn hide_from_sinks(signal: &mut Signal) {
+    if let Signal::Event(Event::Metric(sample)) = signal {
+        sample.audience = Audience::Detectors;
     }
 }
 
@@ -162,12 +184,25 @@ impl<S: Source> Source for Watched<S> {
         let (live, has_local_samples) = (self.live.clone(), self.has_local_samples);
         let report = move |result: Result<Intake, SourceError>| {
             let mut intake = result.inspect_err(|error| state.set_error(Some(error)))?;
-            send_samples(&live, &intake.signals);
-            intake.signals.retain(|signal| has_local_samples || !matches!(signal, Signal::Event(Event::Metric(_))));
             let now = clock.system_time();
-            // The order matters: a later line or sample ends a gap.
-            let signals = intake.signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]);
-            intake.signals = signals.flatten().collect();
+            // A gap travels with the data that ends it, because their order matters.
+            let with_gaps = |signals: Vec<Signal>| -> Vec<Signal> {
+                signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]).flatten().collect()
+            };
+            if state.interval.is_some() {
+                send_samples(&live, &with_gaps(intake.signals.clone()));
+                if let Some(list) = VolumeList::of(&intake.signals) {
+                    *state.volumes() = Some(list);
+                }
+            } else {
+                send_samples(&live, &intake.signals);
+            }
+            if !has_local_samples {
+                intake.signals.iter_mut().for_each(hide_from_sinks);
+            }
+            if state.interval.is_none() {
+                intake.signals = with_gaps(intake.signals);
+            }
             Ok(intake)
         };
         Ok(opened?.map(report).boxed())

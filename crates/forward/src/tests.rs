@@ -7,6 +7,7 @@ use futures::FutureExt as _;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde_json::json;
 use tidegate_base::{Clock as _, ManualClock, Secret};
+use tidegate_event::internal::is_only_for_detectors;
 use tidegate_event::{Cursor, Event, LogRecord, Resource, Sample, Signal};
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
@@ -106,6 +107,7 @@ impl Central {
             interval,
             problem: None,
             is_in_kubernetes,
+            volumes: None,
         };
         events(pulse.into_signal().into_iter().collect()).remove(0)
     }
@@ -135,6 +137,46 @@ async fn a_restored_state_folder_starts_anew() {
     central.clock.advance(SECOND);
     let (line, pulse) = (central.line("new"), central.pulse("a", None));
     assert_eq!(events(central.send(1, 1, vec![line.clone(), pulse]).await), [line]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_of_the_state_on_another_node_has_its_own_position() {
+    let mut central = Central::start(agents()).await;
+    let (original, now) = (vec![central.line("a"); 5], central.clock.now());
+    central.send(1, 0, original.clone()).await;
+    for copy in [node("b"), node("a").with_cluster("staging")] {
+        let line = Event::from(LogRecord::new(copy, "b", now));
+        // The copy also has a line that the original had not sent yet.
+        let batch = vec![original[1].clone(), line.clone()];
+        assert_eq!(events(central.send(1, 1, batch.clone()).await), [line]);
+        assert_eq!(central.send(1, 1, batch).await, []);
+    }
+    central.send(1, 100, vec![LogRecord::new(node("b"), "ahead", now).into()]).await;
+    assert_eq!(central.send(1, 5, original).await.len(), 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_position_of_version_0_1_5_counts_for_each_node_of_its_log() {
+    let mut central = Central::start(agents()).await;
+    let saved = json!({ "positions": { "7": { "next": 3, "pulse": 0, "seen": 0 } }, "nodes": [] });
+    central.cursor = Some(Cursor::new(saved.to_string()));
+    central.restart(agents()).await;
+    let renamed = |message| Event::from(LogRecord::new(node("b"), message, central.clock.now()));
+    let batch = vec![central.line("old"), renamed("old too"), renamed("new"), central.line("new too")];
+    assert_eq!(central.send(7, 1, batch[..1].to_vec()).await, []);
+    assert_eq!(events(central.send(7, 1, batch.clone()).await), batch[2..]);
+    assert_eq!(central.send(7, 1, batch).await, []);
+    let copy = LogRecord::new(node("c"), "of a later copy", central.clock.now());
+    assert_eq!(central.send(7, 1, vec![copy.into()]).await.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_name_that_is_too_long_drops_only_its_event() {
+    let mut central = Central::start(agents()).await;
+    let line = |resource| Event::from(LogRecord::new(resource, "a", central.clock.now()));
+    let (longest, too_long) = ("x".repeat(255), "é".repeat(128));
+    let batch = [node(&too_long), node("a").with_cluster(too_long), node(&longest).with_cluster(longest)].map(line);
+    assert_eq!(events(central.send(1, 0, batch.to_vec()).await), batch[2..]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -211,7 +253,7 @@ async fn a_node_without_usable_measurements_is_missing() {
 #[tokio::test(start_paused = true)]
 async fn senders_and_nodes_are_bounded() {
     let mut central = Central::start(agents()).await;
-    for round in 0..2 {
+    for round in 0..4 {
         let item = |log: u64| Item { position: Some((log, 0)), event: central.pulse(&log.to_string(), None) };
         let items = (round * 600..(round + 1) * 600).map(item).collect();
         let body = serde_json::to_vec(&Batch { sent_at: central.clock.now(), items }).expect("JSON");
@@ -269,7 +311,8 @@ async fn samples_pass_unsaved_lines_also_from_a_wrong_clock() {
         let mut unsaved = Vec::new();
         for _ in 0..3 {
             let local = source.open(None).await.expect("opened").next().await.expect("one").expect("an intake");
-            assert_eq!(local.signals, [], "samples take no room in the batches of lines");
+            let is_hidden = |event: &Event| matches!(event, Event::Metric(sample) if is_only_for_detectors(sample));
+            assert!(events(local.signals).iter().all(is_hidden), "samples take no room in the batches of lines");
             let mut has_arrived = false;
             for _ in 0..10 {
                 let intake = central.intakes.next().await.expect("endless").expect("an intake");

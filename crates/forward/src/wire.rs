@@ -7,11 +7,16 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{LOGS_READABLE, SUPPLY};
 use tidegate_event::{Event, Labels, Resource, Sample, Signal, text, time};
 
+use crate::volumes::VolumeList;
+
 pub(crate) const PATH: &str = "/v1/forward";
 /// The most events in a batch.
 pub(crate) const MAX_ITEMS: usize = 1000;
 /// The largest body that the central agent accepts.
 pub(crate) const MAX_BYTES: usize = 8 * 1024 * 1024;
+
+/// The longest name of a cluster or node, in bytes.
+pub(crate) const MAX_NAME: usize = 255;
 
 const PULSE: &str = "tidegate.node.pulse";
 const GAP: &str = "tidegate.node.gap";
@@ -52,8 +57,14 @@ impl Batch {
     }
 }
 
+/// Returns whether the central agent accepts the names of the cluster and the node: each has at most 255 bytes.
+#[doc(hidden)]
+pub fn has_valid_names(resource: &Resource) -> bool {
+    [&resource.cluster, &resource.node].into_iter().flatten().all(|name| name.len() <= MAX_NAME)
+}
+
 /// The regular sign of life of a node agent.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Pulse {
     pub(crate) node: Resource,
     pub(crate) at: DateTime<Utc>,
@@ -65,6 +76,8 @@ pub(crate) struct Pulse {
     pub(crate) problem: Option<String>,
     /// Whether the agent runs in Kubernetes, which replaces machines.
     pub(crate) is_in_kubernetes: bool,
+    /// The last list of its host source. Only a live pulse has it.
+    pub(crate) volumes: Option<VolumeList>,
 }
 
 impl Pulse {
@@ -72,8 +85,9 @@ impl Pulse {
         let interval = self.interval.map(|interval| ("interval_ms", interval.as_millis().to_string()));
         let problem = self.problem.map(|problem| ("problem", text::line(&problem, MAX_TEXT)));
         let platform = self.is_in_kubernetes.then(|| ("runs_on", "kubernetes".to_owned()));
+        let volumes = self.volumes.and_then(|list| Some(("volumes", serde_json::to_string(&list).ok()?)));
         let sample = Sample::new(PULSE, self.node, self.period.as_secs_f64(), "s", self.at).ok()?;
-        Some(sample.with_labels(interval.into_iter().chain(problem).chain(platform).collect()).into())
+        Some(sample.with_labels(interval.into_iter().chain(problem).chain(platform).chain(volumes).collect()).into())
     }
 
     pub(crate) fn of(event: &Event) -> Option<Self> {
@@ -86,6 +100,7 @@ impl Pulse {
             interval: interval.map(Duration::from_millis),
             problem: sample.labels.value("problem").map(|problem| text::line(problem, MAX_TEXT)),
             is_in_kubernetes: sample.labels.value("runs_on").is_some_and(|platform| &**platform == "kubernetes"),
+            volumes: sample.labels.value("volumes").and_then(|list| serde_json::from_str(list).ok()),
         })
     }
 }

@@ -109,6 +109,7 @@ fn a_file_whose_problems_nobody_would_detect_is_an_error() {
         (format!("{node}[[rule]]\nname = \"a\"\nlog = \"a\"\n"), "forwards no issues"),
         (format!("{node}{cluster}"), "source `kurrentdb` cannot be forwarded"),
         (node.replace("node = \"a\"\npath", "path"), "source `tail` needs `node`"),
+        (node.replace("\"orders\"", &format!("'{}'", "x".repeat(256))), "more than 255 bytes"),
         (node.replace("127.0.0.1", "central.example"), "invalid URL in `urls`"),
         (agents.to_owned(), "`agents` needs an address"),
         (format!("{agents}nodes = [\"orders/\"]\n"), "write \"CLUSTER/NODE\""),

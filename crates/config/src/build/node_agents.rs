@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tidegate_base::Secret;
 use tidegate_event::{EventKind, Resource};
-use tidegate_forward::NodeReporter;
+use tidegate_forward::{NodeReporter, has_valid_names};
 
 use super::server::{Status, is_same};
 use super::{ALERTMANAGER, Builder, FORWARDING_SINK};
@@ -122,5 +122,9 @@ fn node_of(source: &ConfiguredSource) -> Result<Resource, &'static str> {
         return Err("cannot be forwarded; move it to the central agent");
     }
     let node = source.resources.first().filter(|resource| resource.node.is_some());
-    node.cloned().ok_or("needs `node`, so that the central agent can distinguish the nodes")
+    match node {
+        Some(node) if has_valid_names(node) => Ok(node.clone()),
+        Some(_) => Err("has a `cluster` or `node` of more than 255 bytes, which the central agent ignores; shorten it"),
+        None => Err("needs `node`, so that the central agent can distinguish the nodes"),
+    }
 }

@@ -9,7 +9,7 @@ use crate::figure::capitalized;
 use crate::kinds::metrics::{VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY, VolumeFault};
 use crate::remedy::Target;
 use crate::threshold::Refinements;
-use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
+use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
 
 pub(super) const THRESHOLDS: &[Standard] = &[Standard {
     builder: Threshold::volume_missing,
@@ -32,6 +32,7 @@ impl Threshold {
             .with_severity(Severity::Error)
             .with_wording(Missing)
             .with_subject("volume")
+            .with_list(&list::NAMED_VOLUMES)
             .with_command(mount)
             .with_refinements(Refinements {
                 remedies: &[(VOLUME_READ_ONLY, repair), (VOLUME_NOT_RESPONDING, reconnect)],

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use tidegate_event::internal::API_INTEGRATIONS_FAILING;
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Need};
 use tidegate_event::{IssueKey, Labels, Resource, Signal};
 
 use super::{Issues, plain};
@@ -19,6 +19,14 @@ pub(in crate::engine) struct Configured {
     /// The keys that their issues would have, without the shard.
     pub(in crate::engine) keys: HashSet<IssueKey>,
     pub(in crate::engine) resources: BTreeSet<Resource>,
+}
+
+/// The resources that the configuration no longer covers.
+struct Lost {
+    /// Those that it no longer names. A host source without `volumes` still measures such a volume.
+    unnamed: Vec<Resource>,
+    /// Those of open issues that nothing measures any more.
+    unmeasured: BTreeSet<Resource>,
 }
 
 impl Issues {
@@ -117,17 +125,19 @@ impl Issues {
         self.measured.iter().any(|measured| measured.covers(resource))
     }
 
-    /// Returns the resources of open issues that are no longer among the `named` ones.
-    fn lost_resources(&self, named: &BTreeSet<Resource>) -> BTreeSet<Resource> {
+    /// Returns the resources that are no longer among the `named` ones.
+    fn lost_resources(&self, named: &BTreeSet<Resource>) -> Lost {
         let dropped = self.dropped_resources(named);
         let resources = self.ledger.open().map(|issue| issue.key.resource());
         let affected: BTreeSet<&Resource> =
             resources.filter(|resource| dropped.iter().any(|name| name.covers(resource))).collect();
-        affected.into_iter().filter(|resource| self.catalog.has_lost(resource, named)).cloned().collect()
+        let unmeasured =
+            affected.into_iter().filter(|resource| self.catalog.has_lost(resource, named)).cloned().collect();
+        Lost { unnamed: dropped, unmeasured }
     }
 
     /// Returns the cause to close an issue with, if nothing else would close it.
-    fn orphaned(&self, key: &IssueKey, keys: &HashSet<IssueKey>, lost: &BTreeSet<Resource>) -> Option<String> {
+    fn orphaned(&self, key: &IssueKey, keys: &HashSet<IssueKey>, lost: &Lost) -> Option<String> {
         let resource = key.resource();
         let detected = &self.detected;
         let (is_known, what) = match &**key.kind() {
@@ -145,7 +155,8 @@ impl Issues {
             }
             _ if self.detectors.is_turned_off(key) => return Some(TURNED_OFF.to_owned()),
             _ => {
-                let is_lost = lost.contains(resource);
+                let needs_name = Kind::of(key).is_some_and(|kind| kind.needs.contains(&Need::NamedVolumes));
+                let is_lost = lost.unmeasured.contains(resource) || (needs_name && lost.unnamed.contains(resource));
                 return is_lost.then(|| format!("The configuration does not name {resource} any more."));
             }
         };

@@ -1,6 +1,7 @@
 //! Tests of the host source on simulated machines (folders of kernel files) and on this one.
 
 mod builder;
+mod node_agent;
 mod samples;
 mod stream;
 #[cfg(target_os = "linux")]
