@@ -7,6 +7,7 @@ mod part;
 mod progress;
 mod result;
 mod scope;
+mod server;
 mod signals;
 mod silence;
 #[cfg(test)]

@@ -41,6 +41,8 @@ pub struct Lack {
     pub reason: Name,
     /// The fix, in the same form; empty if there is none.
     pub fix: Name,
+    /// Whether the source has seen that the data [has ended](Supply::ended).
+    pub has_ended: bool,
 }
 
 /// The ways to lack data. If a kind lacks several needs, the last of these counts.
@@ -61,12 +63,23 @@ pub enum Shortage {
 impl Shortage {
     /// Returns the supply with this shortage.
     pub fn because(self, reason: &str, fix: &str) -> Supply {
+        Supply::Lacking(Arc::new(Lack::new(self, reason, fix)))
+    }
+}
+
+impl Lack {
+    fn new(shortage: Shortage, reason: &str, fix: &str) -> Self {
         let [reason, fix] = [reason, fix].map(|words| text::line(words, LONGEST_TEXT).into());
-        Supply::Lacking(Arc::new(Lack { shortage: self, reason, fix }))
+        Self { shortage, reason, fix, has_ended: false }
     }
 }
 
 impl Supply {
+    /// Returns the supply of [missing](Shortage::Missing) data that opens an issue even if it ended before the first start.
+    pub fn ended(reason: &str, fix: &str) -> Self {
+        Self::Lacking(Arc::new(Lack { has_ended: true, ..Lack::new(Shortage::Missing, reason, fix) }))
+    }
+
     /// Returns why data is lacking.
     pub fn lack(&self) -> Option<&Lack> {
         match self {
@@ -87,6 +100,8 @@ impl Supply {
         if let Some(lack) = self.lack() {
             let (_, state) = STATES.into_iter().find(|(known, _)| *known == lack.shortage)?;
             labels.extend([("state", state.into()), ("reason", lack.reason.clone()), ("fix", lack.fix.clone())]);
+            // An older central agent ignores an unknown label, but would drop an unknown state.
+            labels.extend(lack.has_ended.then(|| ("ended", "true".into())));
         }
         let sample = Sample::new(SUPPLY, resource.clone(), 1.0, "1", at).ok()?;
         Some(sample.with_labels(labels.into_iter().collect()).into())
@@ -100,6 +115,7 @@ impl Supply {
             return Some((*need, Self::Available));
         }
         let (shortage, _) = STATES.into_iter().find(|(_, name)| *name == label("state"))?;
-        Some((*need, shortage.because(label("reason"), label("fix"))))
+        let lack = Lack { has_ended: label("ended") == "true", ..Lack::new(shortage, label("reason"), label("fix")) };
+        Some((*need, Self::Lacking(Arc::new(lack))))
     }
 }

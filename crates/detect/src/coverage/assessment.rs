@@ -59,7 +59,7 @@ fn is_unread_list(name: &Resource, scope: &Scope, need: Need) -> bool {
 
 fn is_available(name: &Resource, scope: &Scope, need: Need) -> bool {
     let supplies = supplies(name, scope, &[need]);
-    !supplies.is_empty() && supplies.values().all(|supply| *supply == Supply::Available)
+    !supplies.is_empty() && supplies.values().all(|supply| supply.shortage() <= Some(Shortage::Partial))
 }
 
 /// Counts missing data as available. Returns whether there was any.
@@ -100,8 +100,13 @@ fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'
     resources
 }
 
-/// Returns the supply of a resource, or else that of its whole cluster.
 fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Supply {
+    let own = supply_of_sources(name, scope, resource, need);
+    scope.server_supply(resource, need, own.shortage()).unwrap_or(own)
+}
+
+/// Returns the supply of a resource, or else that of its whole cluster.
+fn supply_of_sources(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Supply {
     if let Some(supply) = scope.supply(resource, need).or_else(|| scope.supply(name, need)) {
         let outage = scope.outage.filter(|outage| *supply == Supply::Available && outage.interrupts(need));
         return outage.map_or_else(|| supply.clone(), Outage::supply);
@@ -137,12 +142,21 @@ fn has_log_with_other_name(scope: &Scope, node: &Resource, need: Need) -> bool {
 /// Records where the kind is watched, and where it has lost its data. The kinds that need a fallback report its loss.
 fn record(scope: &mut Scope, kind: &Kind, supplies: &Supplies, uses_fallback: bool) {
     for (resource, part) in &mut scope.parts {
-        match supplies.get(resource).map(Supply::shortage) {
+        let supply = supplies.get(resource);
+        let has_ended = supply.and_then(Supply::lack).is_some_and(|lack| lack.has_ended);
+        let lacks_own =
+            |need: &Need| matches!(need, Need::Machine(_)) && part.supply(*need) != Some(&Supply::Available);
+        match supply.map(Supply::shortage) {
+            // Only the server measures it. That ends whenever the node stops, which is no loss.
+            Some(None | Some(Shortage::Partial)) if kind.needs.iter().any(lacks_own) => part.lost.set(kind, false),
             Some(None | Some(Shortage::Partial)) => {
                 part.watched.set(kind, !uses_fallback);
                 part.lost.set(kind, false);
             }
-            Some(Some(Shortage::Missing)) if part.watched.contains(kind) && !part.lost.contains(kind) => {
+            Some(Some(Shortage::Missing))
+                if (has_ended || part.watched.contains(kind)) && !part.lost.contains(kind) =>
+            {
+                part.watched.set(kind, true);
                 part.lost.set(kind, true);
                 scope.is_loss_confirmed = true;
             }

@@ -4,6 +4,7 @@ use tidegate_event::Name;
 use tidegate_event::internal::{Need, Shortage, Supply};
 
 use super::kinds::Kinds;
+use super::server::ServerReport;
 use super::silence::{Arrivals, Silence};
 
 /// The time of a report that its source does not repeat.
@@ -19,6 +20,10 @@ pub(super) struct Part {
     pub(super) lost: Kinds,
     /// The time of a node's last list of volumes, or of the last list that had this volume.
     pub(super) listed_at: Option<i64>,
+    /// The last figures of a node's server, with their time.
+    pub(super) server: Option<Box<(ServerReport, i64)>>,
+    /// The memory of a node in bytes.
+    pub(super) memory_total: Option<f64>,
 }
 
 /// The reports of one source.

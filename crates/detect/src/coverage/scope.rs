@@ -124,6 +124,7 @@ impl Scope {
             self.has_changed = true;
         }
         self.check_silence(now);
+        self.expire_servers(now);
         let ended = self.parts.iter().filter(|(resource, part)| self.has_ended(resource, part, now));
         let ended: Vec<Resource> = ended.map(|(resource, _)| resource.clone()).collect();
         self.remove(|resource| ended.binary_search(resource).is_ok());

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{
-    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, Need, SUPPLY, Shortage, Supply,
+    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, NAMED_VOLUME, Need, SUPPLY, Shortage, Supply,
 };
 use tidegate_event::{
     ClusterViews, Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind,
@@ -19,6 +19,7 @@ use super::result::scope_of;
 use super::scope::{Outage, SILENCE};
 use super::tracker::CoverageTracker;
 use crate::clock::to_ms;
+use crate::internal::ServerFigures;
 use crate::kinds::metrics::{
     METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VolumeFault,
 };
@@ -110,6 +111,12 @@ impl CoverageTracker {
             ClusterConsensus::INTERVAL_METRIC => {
                 if let Some(scope) = self.scope(resource) {
                     scope.gossip_interval = Duration::try_from_secs_f64(sample.value()).map_or(0, to_ms);
+                }
+            }
+            "system.memory.total" if resource.part.is_none() => self.set_memory_total(resource, sample.value()),
+            ServerFigures::METRIC => {
+                if let Some(figures) = sample.payload() {
+                    self.observe_server(resource, figures);
                 }
             }
             "system.memory.used" => self.measured(resource, Machine::Memory),
@@ -326,7 +333,9 @@ impl CoverageTracker {
         } else if !self.inputs.contains(Input::Endpoint, resource) {
             self.inputs.fail(Input::Samples, resource, why);
         }
-        if is_volume(resource) {
+        if resource.part.as_deref() == Some(METRICS_PART) {
+            self.forget_server(&resource.without_part());
+        } else if is_volume(resource) {
             let fix = "check the volume and the agent's permissions, or list only the others in `volumes`";
             self.set(resource, VOLUMES, Shortage::Missing.because(why, fix));
         } else if let Some(figure) = figure_of(resource) {
@@ -359,6 +368,7 @@ fn is_measurement(sample: &Sample) -> bool {
         "system.filesystem.missing"
             | "system.filesystem.missing_reason"
             | "system.filesystem.listed"
+            | NAMED_VOLUME
             | "up"
             | TARGET_FAILING
             | TARGET_FAILING_REASON

@@ -320,3 +320,13 @@ fn an_outage_only_reduces_the_coverage() {
         assert_eq!(results(&run), ["not watched b", "not watched"]);
     }
 }
+
+#[test]
+fn log_that_ended_before_the_first_start_opens_an_issue() {
+    let report = |supply: Supply| [supply.report(LOG, &node("a"), DateTime::UNIX_EPOCH).unwrap()];
+    assert_eq!(Run::new().play(900, &report(Shortage::Missing.because("no file", ""))), None);
+    let mut run = Run::new();
+    let issue = run.play(900, &report(Supply::ended("it has moved", "set `path`"))).unwrap();
+    assert!(issue.remedy.contains("`path`"), "{issue:?}");
+    assert_eq!(run.play(900, &report(Shortage::Partial.because("it is quiet", ""))), None);
+}

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use tidegate_detect::internal::{ServerFigures, ServerMemory, Usage};
+use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{Event, Sample, Signal};
+use tidegate_router::CoverageState;
 
 use crate::measuring::{GIB, Received, samples};
 use crate::world::{Running, World, resource, run, skip, wait};
@@ -53,6 +55,20 @@ impl Node {
             host_volumes: host_volumes.to_vec(),
             inodes: 0.1,
         }
+    }
+
+    async fn with_coverage(host_volumes: &[(&'static str, Option<Usage>)]) -> Self {
+        let mut node = Self::new(50.0, host_volumes).await;
+        node.router.stop().await;
+        node.router = run(node.received.router(&node.world).with_enabled_kinds(["disk-usage", "memory-usage"])).await;
+        node
+    }
+
+    /// Returns the reasons why a kind is not watched.
+    async fn reasons(&self, kind: &str) -> Vec<String> {
+        let coverage = self.router.handle.snapshot().await.expect("the router runs").coverage;
+        let lines = coverage[0].lines.iter().filter(|line| line.kinds.contains(&kind.into()));
+        lines.filter(|line| line.state != CoverageState::Watched).map(|line| line.reason.clone()).collect()
     }
 
     fn server(&mut self) -> &mut ServerFigures {
@@ -396,4 +412,37 @@ async fn mapped_files_open_no_issue_when_the_host_source_dies() {
     assert_eq!(node.pass(2).await, NONE);
     node.server().memory.free = Some(0.2 * GIB);
     assert_eq!(node.pass(1).await, ["+memory-usage"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn figures_of_the_server_count_as_watched_while_it_responds() {
+    let mut node = Node::with_coverage(&[("/", Some(usage(2.0, 20.0))), ("/data", None)]).await;
+    assert_eq!(node.pass(15).await, NONE);
+    assert_eq!(node.reasons("disk-usage").await, NONE, "the server measures the unreadable volume");
+    let server = node.server.take();
+    assert_eq!(node.pass(15).await, NONE, "a stop of the server is no loss");
+    assert_eq!(node.reasons("disk-usage").await, ["Permission denied."]);
+
+    let mut node = Node::with_coverage(&[]).await;
+    (node.server, node.is_host_up) = (server, false);
+    node.server().memory.usage = Some(usage(8.0, 16.0));
+    // This makes it a node of the database.
+    let metric = Kind::all_needs().iter().find(|need| matches!(need, Need::Metric(_))).expect("a metric");
+    let report = Supply::Available.report(*metric, &resource("a"), node.world.now());
+    node.router.handle.publish(report).await.expect("the router runs");
+    node.pass(2).await;
+    assert!(node.reasons("disk-usage").await[0].contains("the other volumes have no data"));
+    assert_eq!(node.reasons("memory-usage").await, NONE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heap_limit_that_does_not_fit_the_machine_is_reported_without_an_issue() {
+    for (heap, is_reported) in [(1.2, true), (12.0, true), (9.6, false), (16.0, false)] {
+        let mut node = Node::with_coverage(&[]).await;
+        let (heap_limit, free) = (Some(heap * GIB), Some(8.0 * GIB));
+        node.server().memory = ServerMemory { heap_limit, free, is_limit_assumed: true, ..ServerMemory::default() };
+        assert_eq!(node.pass(15).await, NONE);
+        let reasons = node.reasons("memory-usage").await;
+        assert_eq!(reasons.iter().any(|reason| reason.contains("another limit")), is_reported, "{heap}: {reasons:?}");
+    }
 }

@@ -8,7 +8,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::Detector;
 use tidegate::detect::internal::CoverageTracker;
-use tidegate::event::internal::{METRICS_PART, SUPPLY, Shortage, Supply};
+use tidegate::event::internal::{Kind, METRICS_PART, Need, SUPPLY, Shortage, Supply};
 use tidegate::event::{Event, Name, Signal};
 use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
@@ -116,7 +116,16 @@ impl Round {
 
     /// Returns the coverage as text.
     pub(super) fn coverage(&mut self, plan: &Plan, verbose: bool) -> String {
-        self.coverage.tick(SystemClock::new().now(), |_| false);
+        let now = SystemClock::new().now();
+        if let Some(agents) = plan.agents_source() {
+            // Otherwise the coverage would advise a node agent for these nodes.
+            let supply = Shortage::Interrupted.because("only the running agent receives the data of node agents", "");
+            let needs = Kind::all_needs().iter().filter(|need| matches!(need, Need::Log(_) | Need::Machine(_)));
+            let reports =
+                needs.flat_map(|need| agents.measured().iter().filter_map(|node| supply.report(*need, node, now)));
+            self.coverage.observe(&agents.source().name().into(), &reports.collect::<Vec<_>>());
+        }
+        self.coverage.tick(now, |_| false);
         let text = self.errors.clone() + &describe(&self.coverage.list(), verbose, "--verbose");
         if plan.agents_source().is_some() {
             return format!(

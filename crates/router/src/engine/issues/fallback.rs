@@ -87,6 +87,7 @@ impl Issues {
         let volumes = self.fallback.select(figures, &mut selection);
         let Selection { signals, ended, .. } = selection;
         self.readings.set_database_volumes(&carrier.resource, volumes);
+        self.coverage.set_server_samples(&carrier.resource, &signals);
         for signal in signals {
             self.observe_from(Provenance { is_fallback: true, is_derived: false }, &signal, &mut Vec::new(), effects);
         }

@@ -8,12 +8,14 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::error::describe;
+use tidegate_event::internal::Supply;
 use tidegate_event::{Cursor, Signal};
 use tidegate_source::SourceError;
 
 use super::batch::Batch;
 use super::cursor::{FilePosition, Positions};
 use super::log_file::{LogFile, Stop};
+use super::moved;
 use super::report::Reported;
 use super::watch::Watch;
 use crate::builder::Settings;
@@ -54,6 +56,10 @@ pub(crate) struct Follower {
     pub(super) is_resumed: bool,
     pub(super) watch: Watch,
     pub(super) reported: Reported,
+    /// The supply of a log that has moved to another directory.
+    pub(super) moved: Option<Supply>,
+    /// The time of the next check for that.
+    next_move_check: Duration,
     /// The gaps for the next batch.
     pub(super) gaps: Vec<Signal>,
     /// The last file or folder without permission.
@@ -88,6 +94,8 @@ impl Follower {
             is_resumed,
             watch: Watch::default(),
             reported: Reported::default(),
+            moved: None,
+            next_move_check: Duration::ZERO,
             gaps: Vec::new(),
             denied: None,
             opener: |path| File::open(path),
@@ -100,6 +108,10 @@ impl Follower {
 
     /// Reads the lines that are available, up to a full batch.
     pub(crate) fn read_batch(&mut self, now: Now) -> Result<Batch, SourceError> {
+        if self.settings.reports_coverage && now.since_start >= self.next_move_check {
+            self.next_move_check = now.since_start + SEARCH_INTERVAL;
+            self.moved = moved::check(&self.settings.path, now.at.into());
+        }
         let is_first = self.last_search.is_none();
         let since_search = self.last_search.map(|at| now.since_start.saturating_sub(at));
         if since_search.is_none_or(|since| since >= self.settings.interval) {

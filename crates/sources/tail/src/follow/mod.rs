@@ -9,6 +9,7 @@ mod file_id;
 mod follower;
 mod handle;
 mod log_file;
+mod moved;
 mod opening;
 mod pod;
 mod report;

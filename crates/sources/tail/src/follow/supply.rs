@@ -1,15 +1,17 @@
 //! Reports which lines of KurrentDB's log the source can read, for the coverage.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Kind, Need, Shortage, Supply};
-use tidegate_event::{LogLevel, Resource, Signal};
+use tidegate_event::{LogLevel, Resource, Signal, figure};
 use tidegate_source::Inspection;
 
+use super::file_id::Stamp;
 use super::follower::Follower;
 use super::log_file::LogFile;
+use super::moved::QUIET_AFTER;
 use super::report::Unopened;
 
 impl Follower {
@@ -19,10 +21,14 @@ impl Follower {
         if !self.settings.has_container_logs {
             self.reported.folders = self.reported.folders.max(logs.len());
         }
+        let quiet = self.quiet_log(at);
         let mut signals = Vec::new();
         for need in Kind::all_needs() {
             if let Need::Log(level) = need {
-                let supply = self.supply(*level, logs.len());
+                let supply = match self.supply(*level, logs.len()) {
+                    Supply::Available => quiet.clone().unwrap_or(Supply::Available),
+                    lacking @ Supply::Lacking(_) => lacking,
+                };
                 signals.extend(logs.iter().filter_map(|log| supply.report(*need, log, at)));
             }
         }
@@ -46,6 +52,9 @@ impl Follower {
             let reason = format!("the source {} skips log lines of the level {level:?}", self.settings.name);
             return Shortage::Off.because(&reason, "lower its `min_level`, or add `log` to its `series`");
         }
+        if let Some(moved) = &self.moved {
+            return moved.clone();
+        }
         if let Some(file) = self.file_with_unknown_format() {
             let reason = format!("the lines of {} have an unknown format", file.position.path);
             let fix = if self.settings.has_container_logs {
@@ -68,6 +77,25 @@ impl Follower {
         }
         let reason = self.reported.last_problem.as_deref().unwrap_or("the log cannot be read");
         Shortage::Missing.because(reason, fix)
+    }
+
+    /// Returns the supply if all files of a log have been unchanged for a day. It opens no issue: a server can be that quiet.
+    fn quiet_log(&self, now: DateTime<Utc>) -> Option<Supply> {
+        let resource = &self.settings.resource;
+        let has_several_nodes = resource.node.is_none() && resource.cluster.is_some();
+        let mut newest = BTreeMap::new();
+        for file in self.files.iter().filter(|file| file.gone_since.is_none()) {
+            let folder = Path::new(&file.position.path).parent().filter(|_| has_several_nodes && file.pod.is_none());
+            let change = (file.found.map_or(u64::MAX, Stamp::seconds), &file.position.path);
+            let last = newest.entry((&file.pod, folder)).or_insert(change);
+            *last = change.max(*last);
+        }
+        let (modified, path) = newest.into_values().min()?;
+        let modified = DateTime::from_timestamp(i64::try_from(modified).ok()?, 0)?;
+        (now - modified).to_std().is_ok_and(|age| age > QUIET_AFTER).then(|| {
+            let reason = format!("the newest log file, {path}, has not changed since {}", figure::time(modified));
+            Shortage::Partial.because(&reason, "check that the server still logs there")
+        })
     }
 
     /// Returns the error of a file or directory that cannot be opened, unless a newer file has replaced it.

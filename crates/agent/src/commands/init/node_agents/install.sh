@@ -56,6 +56,8 @@ find_logs() {
   logs=${1:-}
   if [ -z "$logs" ] && is_own; then
     logs=$(sed -n '/^path = /{s/^path = "\([^"]*\)".*/\1/p;q;}' "$installed")
+    # An upgrade of the server can move its log from one default directory to the other.
+    case ${logs%/} in /var/log/kurrentdb | /var/log/eventstore) logs="" ;; esac
   fi
   logs=${logs:-$(newest /var/log/kurrentdb /var/log/eventstore)}
   [ -n "$(newest "$logs")" ] ||
