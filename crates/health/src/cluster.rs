@@ -43,6 +43,9 @@ pub struct Cluster {
     /// `None` without current gossip.
     #[serde(skip)]
     pub impact: Option<Impact>,
+    /// The reason why its monitoring is paused, if it is retired.
+    #[serde(skip)]
+    pub paused_because: Option<String>,
 }
 
 impl Cluster {
@@ -187,7 +190,7 @@ impl<'a> Reader<'a> {
     }
 
     pub fn cluster(&self, name: Option<Name>, parts: &Parts<'_>) -> Cluster {
-        let Self { handle, now, .. } = *self;
+        let Self { handle, snapshot, now } = *self;
         let statuses: Vec<_> = parts.nodes.iter().filter_map(|node| handle.readings().node(node)).collect();
         let nodes = nodes::list(&statuses, &parts.issues, handle.rule_names(), now);
         let has_members = nodes.iter().any(|node| node.is_member);
@@ -197,6 +200,8 @@ impl<'a> Reader<'a> {
         let size = state.as_ref().map(|state| state.size.clone());
         let impact = state.as_ref().and_then(|_| handle.readings().impact(name.as_ref()));
         let closing_issues = parts.issues.iter().filter(|issue| issue.is_recovered()).count();
+        let whole = Resource { cluster: name.clone(), ..Resource::new() };
+        let paused_because = snapshot.retired.iter().find(|(retired, _)| *retired == whole).map(|(_, why)| why.clone());
         Cluster {
             name,
             open_issues: parts.issues.len(),
@@ -208,6 +213,7 @@ impl<'a> Reader<'a> {
             machines,
             state,
             impact,
+            paused_because,
         }
     }
 }

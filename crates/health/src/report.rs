@@ -94,6 +94,11 @@ impl HealthReport {
         self.details.cluster.nodes_and_machines().any(|node| node.has_data)
     }
 
+    /// Returns whether the router does not monitor the cluster, because that is retired or has failed to provision.
+    pub fn is_paused(&self) -> bool {
+        self.details.cluster.paused_because.is_some()
+    }
+
     /// Returns whether the cluster has no problem, and no data is missing.
     pub fn is_healthy(&self) -> bool {
         self.state() == HealthState::Healthy

@@ -150,7 +150,9 @@ impl HealthSummary {
         let unknown =
             |reason: &str| (HealthState::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
         let has_node = |health| cluster.nodes_and_machines().any(|node| node.health == health);
-        let (state, text) = if !has_node(Health::Up) {
+        let (state, text) = if let Some(why) = cluster.paused_because.as_deref().filter(|_| problems.is_empty()) {
+            unknown(&format!("its monitoring is paused ({})", why.trim_end_matches('.')))
+        } else if !has_node(Health::Up) {
             unknown("no node can be read")
         } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
             (HealthState::Problem, format!("Cluster {name} has {}", count(&problems)))

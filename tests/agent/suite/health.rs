@@ -9,6 +9,7 @@ use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes};
 use tokio::time::sleep;
 
+use crate::common::http::post_notification;
 use crate::common::site::Site;
 use crate::common::{Ended, Process, assert_contains, tidegate, wait_until};
 
@@ -282,4 +283,25 @@ async fn a_lone_leader_is_a_problem() {
             &["leads without showing a majority", "accepts writes", "ClusterSize=1"],
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_paused_cluster_is_not_healthy_and_a_listed_node_needs_no_agent() {
+    let (cluster, nodes) = serve(|_| {}).await;
+    let listed = [1, 2, 3].map(|node| format!("orders/{}", cluster.address(node)));
+    let site = Site::new(&format!(
+        "[status]\nlisten = '127.0.0.1:0'\n[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = {:?}\n\
+         [[source]]\ntype = 'agents'\ntoken = 't0ken'\nnodes = {listed:?}\n[[integration]]\nname = 'ops'\nsink = 'console'\n",
+        nodes.urls()
+    ));
+    let probe = site.run(&["check", "--probe"]).stdout;
+    assert!(probe.contains("Only the running agent") && !probe.contains("run a node agent"), "{probe}");
+
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let failed = r#"{"id":"1","kind":"instances-provision-failed","resource":{"cluster":"orders"}}"#;
+    assert_eq!(post_notification(&agent.address(), "", failed).await.expect("a response").status, 202);
+    let report = output(start(&mut site.command(&["health"])), 1, UNKNOWN);
+    assert_contains(&report, &["its monitoring is paused (Cluster instances failed to provision)."]);
+    agent.stop().await;
 }

@@ -51,7 +51,8 @@ pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<
         Request::Reports { clusters, json } => {
             let names: Vec<&str> = clusters.iter().map(String::as_str).collect();
             let reports = read_reports(handle, &names).await?;
-            let printed = reports.iter().map(|report| report.has_data().then(|| Report::new(report, json)).transpose());
+            let is_known = |report: &HealthReport| report.has_data() || report.is_paused();
+            let printed = reports.iter().map(|report| is_known(report).then(|| Report::new(report, json)).transpose());
             to_json(&printed.collect::<Result<Vec<_>, _>>()?)
         }
     }
