@@ -89,7 +89,9 @@ pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
     let name = dir.display();
     let problem = match std::fs::metadata(&dir) {
         Err(error) if error.kind() == ErrorKind::NotFound && config.is_some() => {
-            format!("{name} does not exist: {PROGRAM} has not run with this `state_dir` of {file} yet")
+            format!(
+                "{name} does not exist: {PROGRAM} has not run with this `state_dir` of {file} yet, or the disk is full"
+            )
         }
         Err(error) => format!("cannot read {name}: {error}"),
         Ok(_) if config.is_none() && !LOGS.iter().any(|log| dir.join(log).exists()) => {

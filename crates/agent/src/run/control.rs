@@ -123,13 +123,14 @@ async fn listen(path: &Path) -> Option<tokio::net::UnixListener> {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
         Ok::<_, std::io::Error>(listener)
     };
+    // The directory is missing if there was no space for it.
+    let lacks_space = |error: &std::io::Error| matches!(error.kind(), StorageFull | QuotaExceeded | NotFound);
     let mut bound = bind();
     if let Err(error) = &bound {
-        let path = path.display();
-        tracing::warn!(%path, %error, "no control socket: `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
+        let (path, until) = (path.display(), if lacks_space(error) { " until there is disk space" } else { "" });
+        tracing::warn!(%path, %error, "no control socket{until}: `status`, `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
     }
-    // The directory is missing if there was no space for it.
-    while bound.as_ref().is_err_and(|error| matches!(error.kind(), StorageFull | QuotaExceeded | NotFound)) {
+    while bound.as_ref().is_err_and(lacks_space) {
         tokio::time::sleep(Duration::from_secs(1)).await;
         bound = bind().inspect(|_| tracing::info!("the control socket is available"));
     }

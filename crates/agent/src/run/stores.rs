@@ -112,7 +112,7 @@ impl Stores {
 /// Returns a name for the agent with this folder. Pods in two clusters can differ only in the time of its creation.
 fn unique_name(dir: &Path) -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let path = dir.canonicalize().unwrap_or_default();
+    let path = dir.canonicalize().or_else(|_| std::path::absolute(dir)).unwrap_or_default();
     let created = dir.metadata().and_then(|metadata| metadata.created()).ok();
     format!("{host} {} {created:?}", path.display())
 }

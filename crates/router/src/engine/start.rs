@@ -96,7 +96,7 @@ impl Engine {
         for integration in integrations {
             let context = format!("cannot read the deliveries of the integration `{}`", integration.name());
             self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
-            // The next start has the same destination, so a full disk need not hold its alerts.
+            // A new destination need not wait for a save, because a restart reads it from the configuration again.
             let save = NextSave { number: 0, ..self.next_save(integration.name()) };
             let effects = self.integrations.load(integration, events, save, self.issues.latest()).await;
             self.apply(effects.map_err(|error| failed(context, error))?);

@@ -51,6 +51,8 @@ pub(super) struct Storage {
     requests: UnsavedRequests,
     pace: Pace,
     log_issues: LogIssues,
+    /// The number of the save with the last issue event that a log line has caused.
+    last_log_event: u64,
     /// The most bytes in memory while a store fails.
     reserve: usize,
     intake_queue: IntakeQueue,
@@ -112,6 +114,7 @@ impl Storage {
             requests: UnsavedRequests::default(),
             pace: Pace::default(),
             log_issues: LogIssues::default(),
+            last_log_event: 0,
             reserve,
             intake_queue: handle.intake_queue.clone(),
             drops_lines: false,

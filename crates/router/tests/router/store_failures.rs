@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use tidegate_event::{Event, EventKind, Severity, Signal};
+use tidegate_detect::NodeFatal;
+use tidegate_event::{Event, EventKind, LogLevel, LogRecord, Severity, Signal};
 use tidegate_router::{Integration, RouterErrorKind, Subscription};
 use tidegate_sink::{EventKinds, SinkErrorKind};
 use tidegate_store::{MemoryLog, StoreErrorKind};
@@ -146,7 +147,11 @@ async fn a_router_that_stops_while_the_state_fails_closes_the_issue_about_it() {
     assert_eq!(error.kind(), RouterErrorKind::Store);
     lost.await.expect("no panic");
     assert_eq!(sink.accepted(), [OPEN, CLOSED]);
-    assert!(last_issue(&sink).cause.starts_with("The store still fails. tidegate has stopped"));
+    assert!(
+        last_issue(&sink)
+            .cause
+            .starts_with("The store still fails: the last write did not succeed. tidegate has stopped")
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -229,7 +234,7 @@ async fn the_remedy_matches_the_failure() {
         (StoreErrorKind::Denied, "writable"),
         (StoreErrorKind::Io, "Check the disk"),
         (StoreErrorKind::Damaged, "tidegate repair"),
-        (StoreErrorKind::Replaced, "Move the state folder back"),
+        (StoreErrorKind::Replaced, "Move the state directory back"),
     ] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
         let fails = Arc::new(AtomicBool::new(false));
@@ -352,4 +357,25 @@ async fn a_new_issue_is_sent_again_after_a_failed_attempt_while_the_state_fails(
     sink.next([Response::Fail(SinkErrorKind::Unavailable)]);
     wait(60).await;
     assert_eq!(sink.accepted(), [OPEN]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_pass_a_failing_state_until_one_opens_an_issue() {
+    let (world, sink) = (World::new(), MockSink::new("logs"));
+    let feed = Feed::new("tail");
+    let logs = Integration::new("logs", sink.clone(), Subscription::new([EventKind::Log]));
+    world.state.fail_saves(true);
+    let router = world.router().with_detector(NodeFatal::builder().build().expect("valid")).with_source(feed.clone());
+    let _router = run(router.with_integration(logs)).await;
+    let mut arrived = Vec::new();
+    for (text, level) in [("one", LogLevel::Information), ("fatal", LogLevel::Fatal)] {
+        let line = LogRecord::new(resource("a"), text, world.now()).with_level(level);
+        drop(feed.publish_line(line.into(), text));
+        wait(20).await;
+        arrived.push(sink.accepted());
+    }
+    assert_eq!(arrived, [["one"], ["one"]]);
+    world.state.fail_saves(false);
+    wait(40).await;
+    assert_eq!(sink.accepted(), ["one", "fatal"]);
 }

@@ -23,7 +23,7 @@ enum LastLock {
     /// It has this id. There is none before the first lock.
     Acquired(Option<LockId>),
     /// The disk had no space for the folder or its lock file. The lock is acquired before the first change, and is then kept
-    /// here for its owner.
+    /// here for its owner. If another process acquires it first, all changes fail.
     Postponed(Weak<OnceLock<DirLock>>),
 }
 

@@ -109,8 +109,8 @@ impl Writer {
         }
     }
 
-    /// Repairs the real files, if that is still due. Only the last segment can end in an incomplete write, so no other may
-    /// follow it before.
+    /// Repairs the real files, if that is still due. Only the last segment may end in an incomplete write, so it must be
+    /// repaired before a new one is created.
     fn repair(&mut self) -> Result<(), StoreError> {
         let Some(overlay) = &self.overlay else { return Ok(()) };
         self.active = recover(&*self.files, &self.options)?.active;

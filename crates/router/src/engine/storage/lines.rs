@@ -44,9 +44,13 @@ impl Lines {
             // The rest takes no memory.
             self.permits.clear();
         }
-        let is_awaited = !self.marks.is_empty() || !self.acks.is_empty() || !self.paced.is_empty();
-        let delay = if is_awaited { Duration::ZERO } else { WRITE_DELAY };
+        let delay = if self.is_awaited() { Duration::ZERO } else { WRITE_DELAY };
         self.due = (!self.batches.is_empty() || !self.marks.is_empty()).then(|| Instant::now() + delay);
+    }
+
+    /// Returns whether a position or a confirmation depends on the write.
+    pub(super) fn is_awaited(&self) -> bool {
+        !self.marks.is_empty() || !self.acks.is_empty() || !self.paced.is_empty()
     }
 
     /// Ends the delay of the write.

@@ -15,6 +15,7 @@ impl Storage {
     pub(in crate::engine) fn keep_log_issues(&mut self, events: &[IssueEvent]) {
         for issue in events {
             self.log_issues.add(self.state.number(), issue);
+            self.last_log_event = self.state.number();
         }
     }
 
@@ -38,11 +39,27 @@ impl Storage {
         // Only once issues are sent unsaved: their source will not repeat these lines.
         let state = self.state.fault().filter(|_| self.unsaved != Unsaved::Wait);
         let bulk = self.bulk.fault().filter(|fault| fault.has_lasted(now));
-        // The bulk log is on another machine than a shared state, and keeps the lines. Their position there does not count.
-        if state.as_ref().is_some_and(StoreFault::is_shared) {
-            let mut lines = Lines::of_mark(self.log_issues.take_mark());
-            self.state.unsaved_mut().for_each(|changes| lines.absorb(take(&mut changes.log_lines)));
-            self.pass_lines(lines);
+        let has_bulk = !self.bulk.fault().is_some_and(|fault| fault.is_failure(now));
+        match &state {
+            // The bulk log is on another machine than a shared state, and keeps the lines. Their position there does not count.
+            Some(fault) if fault.is_shared() => {
+                let mut lines = Lines::of_mark(self.log_issues.take_mark());
+                self.state.unsaved_mut().for_each(|changes| lines.absorb(take(&mut changes.log_lines)));
+                self.pass_lines(lines);
+            }
+            // On a full disk, the bulk log can have reserved space left, and a node agent must forward a fatal error. A line
+            // that has changed an issue still waits, so that its source repeats it after a crash.
+            Some(_) if has_bulk && self.last_log_event <= self.state.durable() => {
+                let mut lines = Lines::default();
+                for changes in self.state.unsaved_mut() {
+                    lines.absorb(take(&mut changes.log_lines));
+                    if !changes.lines.is_awaited() {
+                        lines.absorb(take(&mut changes.lines));
+                    }
+                }
+                self.pass_lines(lines);
+            }
+            _ => {}
         }
         // Otherwise the lines stay in memory. Beyond the reserve, they wait at their source.
         if (state.is_some() || bulk.is_some()) && self.line_bytes() < self.reserve {

@@ -49,7 +49,11 @@ pub(crate) struct StoreLocation {
 impl StoreLocation {
     /// Returns the cause with which a stop closes the issue.
     pub(crate) fn cause_of_stop(&self) -> String {
-        format!("The store still fails. {} has stopped, and no longer checks it.{}", self.program(), self.note())
+        format!(
+            "The store still fails: the last write did not succeed. {} has stopped, and no longer checks it.{}",
+            self.program(),
+            self.note()
+        )
     }
 
     fn program(&self) -> String {
@@ -159,14 +163,14 @@ fn remedy(kinds: &[StoreErrorKind]) -> &'static str {
     if kinds.contains(&StoreErrorKind::Damaged) {
         "Stop tidegate and run `tidegate repair`. It shows the damage, and removes it if you confirm."
     } else if kinds.contains(&StoreErrorKind::Replaced) {
-        "Move the state folder back, and tidegate continues by itself. If it is lost, restart tidegate: it then starts \
+        "Move the state directory back, and tidegate continues by itself. If it is lost, restart tidegate: it then starts \
          without its earlier state, and sends the open issues again."
     } else if kinds.contains(&StoreErrorKind::Full) {
-        "Free some space in the state folder's volume. tidegate then continues by itself. Do not restart it: it has unsaved changes."
+        "Free some space in the state directory's volume. tidegate then continues by itself. Do not restart it: it has unsaved changes."
     } else if kinds.contains(&StoreErrorKind::Denied) {
-        "Check that the state folder is writable for tidegate. It then continues by itself."
+        "Check that the state directory is writable for tidegate. It then continues by itself."
     } else {
-        "Check the disk of the state folder. tidegate continues by itself. Do not restart it: it has unsaved changes."
+        "Check the disk of the state directory. tidegate continues by itself. Do not restart it: it has unsaved changes."
     }
 }
 
