@@ -241,6 +241,9 @@ impl fmt::Display for HealthReport {
 }
 
 fn limits_of_agent(details: &Details, now: DateTime<Utc>) -> String {
+    if details.cluster.paused_because.is_some() {
+        return "The whole cluster, until the notification `cluster-available` resumes its monitoring.".to_owned();
+    }
     let polled = details.cluster.nodes.iter().filter(|node| node.is_member).map(|node| node.at).min();
     let age = polled.map_or(0, |at| (now - at).num_seconds().max(0));
     format!(

@@ -124,7 +124,9 @@ fn node_of(source: &ConfiguredSource) -> Result<Resource, &'static str> {
     let node = source.resources.first().filter(|resource| resource.node.is_some());
     match node {
         Some(node) if has_valid_names(node) => Ok(node.clone()),
-        Some(_) => Err("has a `cluster` or `node` of more than 255 bytes, which the central agent ignores; shorten it"),
+        Some(_) => Err(
+            "has a `cluster` or `node` of more than 255 bytes, which the central agent would ignore; shorten that name",
+        ),
         None => Err("needs `node`, so that the central agent can distinguish the nodes"),
     }
 }

@@ -34,8 +34,8 @@ pub(super) fn assess(
     let mut lines = Vec::new();
     for kind in Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()) {
         let mut supplies = supplies(name, scope, kind.needs);
-        let has_fallback = kind.fallback.is_some_and(|need| is_available(name, scope, need));
-        let uses_fallback = has_fallback && replace_missing(&mut supplies);
+        let fallback = kind.fallback.and_then(|need| usable_supply(name, scope, need));
+        let uses_fallback = fallback.is_some_and(|fallback| replace_missing(&mut supplies, &fallback));
         for (resource, supply) in &mut supplies {
             let detector = detector(kind, resource);
             if supply.shortage() < detector.shortage() {
@@ -57,17 +57,18 @@ fn is_unread_list(name: &Resource, scope: &Scope, need: Need) -> bool {
         && matches!(supply(name, scope, name, need).shortage(), Some(Shortage::Missing | Shortage::Interrupted))
 }
 
-fn is_available(name: &Resource, scope: &Scope, need: Need) -> bool {
-    let supplies = supplies(name, scope, &[need]);
-    !supplies.is_empty() && supplies.values().all(|supply| supply.shortage() <= Some(Shortage::Partial))
+/// Returns the worst supply of a need, unless a resource lacks the data completely.
+fn usable_supply(name: &Resource, scope: &Scope, need: Need) -> Option<Supply> {
+    let worst = supplies(name, scope, &[need]).into_values().max_by_key(Supply::shortage)?;
+    (worst.shortage() <= Some(Shortage::Partial)).then_some(worst)
 }
 
-/// Counts missing data as available. Returns whether there was any.
-fn replace_missing(supplies: &mut Supplies) -> bool {
+/// Replaces missing data by the `fallback`. Returns whether there was any.
+fn replace_missing(supplies: &mut Supplies, fallback: &Supply) -> bool {
     let mut has_replaced = false;
     for supply in supplies.values_mut().filter(|one| matches!(one.shortage(), Some(Shortage::Missing | Shortage::Off)))
     {
-        *supply = Supply::Available;
+        *supply = fallback.clone();
         has_replaced = true;
     }
     has_replaced

@@ -20,7 +20,7 @@ const TOLERANCE: f64 = 0.1;
 pub(super) struct ServerReport {
     /// The figures of the node that the detectors receive from the server, except for volumes.
     figures: Vec<Machine>,
-    /// The volumes that they receive from it.
+    /// The volumes whose samples the detectors receive from the server.
     volumes: Vec<Name>,
     /// The limit of its garbage collector, if nothing else shows how much memory it may use.
     lone_heap_limit: Option<f64>,
@@ -49,7 +49,7 @@ impl CoverageTracker {
         self.update_server(node, |report| ServerReport { lone_heap_limit: heap_limit.filter(|_| is_alone), ..report });
     }
 
-    /// Forgets the figures of a server that has not responded.
+    /// Removes the figures of a server that has not responded.
     pub(super) fn forget_server(&mut self, node: &Resource) {
         self.update_server(node, |_| ServerReport::default());
     }
@@ -96,7 +96,7 @@ impl Scope {
         match (figure, &resource.part, own) {
             (Machine::Memory, None, _) if has_unknown_limit && (own.is_none() || is_measured) => {
                 Some(Shortage::Partial.because(
-                    "only the machine's memory is watched, but the server has another limit, as in a container",
+                    "only the machine's memory is watched, but the server has a different limit, as in a container",
                     "set physical_memory to the limit of the container, or else to the memory of the machine",
                 ))
             }

@@ -443,6 +443,6 @@ async fn heap_limit_that_does_not_fit_the_machine_is_reported_without_an_issue()
         node.server().memory = ServerMemory { heap_limit, free, is_limit_assumed: true, ..ServerMemory::default() };
         assert_eq!(node.pass(15).await, NONE);
         let reasons = node.reasons("memory-usage").await;
-        assert_eq!(reasons.iter().any(|reason| reason.contains("another limit")), is_reported, "{heap}: {reasons:?}");
+        assert_eq!(reasons.iter().any(|reason| reason.contains("different limit")), is_reported, "{heap}: {reasons:?}");
     }
 }

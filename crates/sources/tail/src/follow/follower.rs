@@ -58,7 +58,7 @@ pub(crate) struct Follower {
     pub(super) reported: Reported,
     /// The supply of a log that has moved to another directory.
     pub(super) moved: Option<Supply>,
-    /// The time of the next check for that.
+    /// The time of the next check for a moved log.
     next_move_check: Duration,
     /// The gaps for the next batch.
     pub(super) gaps: Vec<Signal>,

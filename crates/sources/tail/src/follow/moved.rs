@@ -1,4 +1,4 @@
-//! Finds out whether the server has moved its log to the other default directory, as the upgrade from 24.10 can.
+//! Detects whether the server has moved its log to the other default directory, as the upgrade from 24.10 can.
 
 use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
@@ -41,7 +41,7 @@ fn compare(own: &Path, other: &Path, now: SystemTime) -> Option<Supply> {
     let (own, other) = (own.display(), other.display());
     let finding = if newer.is_unreadable { "is newer and cannot be read" } else { "has newer logs" };
     let fix = format!(
-        "if the server now logs to {other}, run the node agent's install.sh again, or set `path = \"{other}\"` and allow \
+        "if the server now logs to {other}, run `sudo sh install.sh {other}` for this node, or set `path = \"{other}\"` and allow \
          tidegate to read it. If another source reads that directory, remove this one"
     );
     Some(Supply::ended(&format!("nothing is written to {own} any more, and {other} {finding}"), &fix))

@@ -51,13 +51,33 @@ newest() {
   find -H "$@" -type f -name 'log*.json' -printf '%T@ %H\n' 2>/dev/null | sort -n | tail -n 1 | cut -d ' ' -f 2-
 }
 
+# last_change DIRECTORY: prints the time of its newest log file, or 0.
+last_change() {
+  { echo 0 && find -H "$1" -type f -name 'log*.json' -printf '%Ts\n' 2>/dev/null; } | sort -n | tail -n 1
+}
+
+# has_moved DIRECTORY: checks whether the server has left this default directory for the other, as it can in an upgrade.
+has_moved() {
+  case $1 in /var/log/kurrentdb | /var/log/eventstore) ;; *) return 1 ;; esac
+  [ "$(newest /var/log/kurrentdb /var/log/eventstore)" != "$1" ] || return 1
+  # The other directory may belong to a second server. A running one logs its statistics every 30 s.
+  changed=$(last_change "$1")
+  wait=$((changed + 40 - $(date +%s)))
+  if [ "$wait" -gt 0 ] && [ "$wait" -le 40 ]; then
+    echo "Waiting $wait s to see whether the server still logs to $1."
+    sleep "$wait"
+  fi
+  [ "$(last_change "$1")" = "$changed" ]
+}
+
 # find_logs [LOG_DIRECTORY]: sets $logs.
 find_logs() {
   logs=${1:-}
   if [ -z "$logs" ] && is_own; then
     logs=$(sed -n '/^path = /{s/^path = "\([^"]*\)".*/\1/p;q;}' "$installed")
-    # An upgrade of the server can move its log from one default directory to the other.
-    case ${logs%/} in /var/log/kurrentdb | /var/log/eventstore) logs="" ;; esac
+    if has_moved "${logs%/}"; then
+      logs=""
+    fi
   fi
   logs=${logs:-$(newest /var/log/kurrentdb /var/log/eventstore)}
   [ -n "$(newest "$logs")" ] ||
