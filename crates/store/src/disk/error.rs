@@ -17,6 +17,11 @@ pub(super) fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge)
 }
 
+/// Ignores a full disk, on which some file systems refuse a sync.
+pub(super) fn unless_full(synced: io::Result<()>) -> io::Result<()> {
+    synced.or_else(|error| if is_full(&error) { Ok(()) } else { Err(error) })
+}
+
 /// The source of an I/O error for a file or folder that was deleted or replaced while it was open.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::error::is_full;
+use super::error::unless_full;
 use super::{File, Files};
 use crate::StoreError;
 
@@ -55,11 +55,6 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 fn entry(names: &mut Names, name: &str) -> io::Result<Entry> {
     let real = || Some(Entry { real_name: Some(name.to_owned()), edits: Arc::default() });
     names.entry(name.to_owned()).or_insert_with(real).clone().ok_or_else(|| ErrorKind::NotFound.into())
-}
-
-/// Ignores a full disk, on which some file systems refuse a sync.
-fn unless_full(synced: io::Result<()>) -> io::Result<()> {
-    synced.or_else(|error| if is_full(&error) { Ok(()) } else { Err(error) })
 }
 
 impl Overlay {
@@ -155,8 +150,8 @@ impl OverlayFile {
 
     /// Fills all of `into`, with zeros after the end.
     fn read_edited(&self, edits: &Edits, into: &mut [u8], offset: u64) -> io::Result<()> {
-        let real = small(edits.real_length.saturating_sub(offset)).min(into.len());
-        let read = self.read_real(&mut into[..real], offset)?;
+        let on_disk = small(edits.real_length.saturating_sub(offset)).min(into.len());
+        let read = self.read_real(&mut into[..on_disk], offset)?;
         into[read..].fill(0);
         let end = offset + into.len() as u64;
         for (number, page) in edits.pages.range(offset / PAGE..end.div_ceil(PAGE)) {

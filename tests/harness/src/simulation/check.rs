@@ -164,7 +164,9 @@ fn chat(world: &World, truth: &Truth) -> Result<(), String> {
         let former =
             world.services.chat.destinations.iter().rev().nth(1).map(|former| former.service.posts(first.episode));
         let had_end = former.is_some_and(|posts| posts.last().is_some_and(|post| !post.is_open()));
-        ensure(posts.is_empty() || !is_old || !had_end || world.chat_is_replayed, || {
+        // During an outage of the state, the router cannot save that the former destination has accepted the close.
+        let may_repeat = world.chat_is_replayed || truth.may_repeat(last.episode);
+        ensure(posts.is_empty() || !is_old || !had_end || may_repeat, || {
             format!("a new destination has an issue that the former one has closed: {last:?}")
         })?;
         // Only the last one can still be edited.

@@ -33,6 +33,7 @@ pub(super) struct Machine {
     inner: Arc<Mutex<Inner>>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Inner {
     disks: [SimulatedDisk; 2],
     random: Random,
@@ -48,6 +49,8 @@ struct Inner {
     faults_paused: bool,
     /// The number of writes that still fail because the disk is full.
     full_for: u64,
+    has_failed_sync: bool,
+    is_opening: bool,
 }
 
 impl Machine {
@@ -64,6 +67,8 @@ impl Machine {
             random_faults: None,
             faults_paused: false,
             full_for: 0,
+            has_failed_sync: false,
+            is_opening: false,
         };
         Self { inner: Arc::new(Mutex::new(inner)) }
     }
@@ -87,6 +92,8 @@ impl Machine {
                 End::PowerLoss => disk.restart_after_power_loss(),
             }
         }
+        inner.has_failed_sync &= end == End::Kill;
+        inner.is_opening = true;
         inner.is_down = false;
         inner.crash_at = crash_in.map(|step| inner.steps + step);
         inner.process += 1;
@@ -96,7 +103,14 @@ impl Machine {
 
     /// Ends the process with `crash`, and triggers `crash` when the process ends in a step.
     pub(super) fn end_with(&self, crash: &Crash) {
-        self.lock().crash = crash.clone();
+        let mut inner = self.lock();
+        (inner.crash, inner.is_opening) = (crash.clone(), false);
+    }
+
+    /// Returns whether a sync has failed since the last power loss. A start on a full disk cannot make that data durable, but
+    /// the checks count all data that a start reads as confirmed.
+    pub(super) fn has_failed_sync(&self) -> bool {
+        self.lock().has_failed_sync
     }
 
     /// Lets the next `writes` fail for lack of space, also while faults are paused.
@@ -167,6 +181,8 @@ impl Access {
         let random_faults = inner.random_faults.as_ref().filter(|_| !inner.faults_paused);
         if random_faults.is_some_and(|faults| faults.next_failure().is_some()) {
             let is_full = inner.random.one_in(2) && !matches!(step, DiskStep::Read | DiskStep::Sync);
+            let is_full = is_full && !(inner.is_opening && inner.has_failed_sync);
+            inner.has_failed_sync |= step == DiskStep::Sync;
             return Ok(Outcome::Failed(if is_full { ErrorKind::StorageFull } else { ErrorKind::Other }));
         }
         Ok(Outcome::Applied)

@@ -34,6 +34,11 @@ fn the_promises_hold_on_disks_that_fail_with_mutes() {
 }
 
 #[test]
+fn position_that_a_start_on_a_full_disk_has_read_survives_a_power_loss() {
+    assert_eq!(simulate(386, None).err().map(|failure| failure.error), None);
+}
+
+#[test]
 fn one_seed() {
     ON_DISK.one();
 }

@@ -91,7 +91,8 @@ impl DiskStores {
         for failures in 0.. {
             let end = self.end.unwrap_or(if random.one_in(2) { End::Kill } else { End::PowerLoss });
             self.machine.start(end, faults, self.crash_in.take());
-            let is_full = self.fault.is_none() && self.end.is_none() && self.space.one_in(3);
+            let is_full =
+                self.fault.is_none() && self.end.is_none() && !self.machine.has_failed_sync() && self.space.one_in(3);
             self.machine.fill(if is_full { 1 + self.space.below(20) } else { 0 });
             self.machine.pause_faults(is_full || failures >= MAX_FAILURES);
             match self.open_files() {

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use crc32c::{crc32c, crc32c_append};
 
 use crate::disk::copy::rewrite;
-use crate::disk::error::{damaged, io_error, is_full};
+use crate::disk::error::{damaged, io_error, is_full, unless_full};
 use crate::disk::{File, Files};
 use crate::{Change, Space, StoreError};
 
@@ -77,7 +77,11 @@ impl ChangeLog {
         // A sync of the previous process may have failed.
         match rewrite(&*file, 0..log.end).and_then(|()| file.sync_data()) {
             Ok(()) => log.file = Some(file),
-            Err(error) if is_full(&error) => log.require_restart(),
+            Err(error) if is_full(&error) => {
+                // A killed process may have left changes that were never synced.
+                unless_full(file.sync_data()).map_err(failed)?;
+                log.require_restart();
+            }
             Err(error) => return Err(failed(error)),
         }
         Ok((log, changes))
