@@ -157,6 +157,8 @@ impl<'a> Reader<'a> {
         let consumers = consumers::list(handle.readings(), &cluster, &parts.issues, now);
         let (subscriptions, projections): (Vec<_>, Vec<_>) =
             consumers.into_iter().partition(|consumer| consumer.stream.is_some());
+        // A paused cluster opens no issue, however long a problem lasts.
+        let pending = if cluster.paused_because.is_some() { Vec::new() } else { pending };
         let (mut problems, mut observations) = Problem::list(&parts.issues, pending);
         for (problem, issue) in problems.iter_mut().zip(&parts.issues).take(MAX_ISSUES) {
             problem.muted = self.is_muted(issue);

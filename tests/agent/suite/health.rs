@@ -9,7 +9,7 @@ use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes};
 use tokio::time::sleep;
 
-use crate::common::http::post_notification;
+use crate::common::http::send;
 use crate::common::site::Site;
 use crate::common::{Ended, Process, assert_contains, tidegate, wait_until};
 
@@ -300,7 +300,7 @@ async fn a_paused_cluster_is_not_healthy_and_a_listed_node_needs_no_agent() {
     let agent = site.start();
     agent.wait_until_started().await;
     let failed = r#"{"id":"1","kind":"instances-provision-failed","resource":{"cluster":"orders"}}"#;
-    assert_eq!(post_notification(&agent.address(), "", failed).await.expect("a response").status, 202);
+    assert_eq!(send(&agent.address(), "POST /v1/notifications", failed).await.expect("a response").status, 202);
     let report = output(start(&mut site.command(&["health"])), 1, UNKNOWN);
     assert_contains(&report, &["its monitoring is paused (Cluster instances failed to provision)."]);
     agent.stop().await;
