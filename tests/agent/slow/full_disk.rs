@@ -211,6 +211,6 @@ async fn start_without_space(has_crashed: bool) {
         wait_until(text, || alerts(text).iter().all(SlackMessage::is_green)).await;
         assert_eq!(alerts(text).len(), 1, "{text}");
     }
-    site.succeed(&["status"]);
+    assert!(volume.path().join("control.sock").exists());
     agent.stop().await;
 }

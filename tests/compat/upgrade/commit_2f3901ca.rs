@@ -17,7 +17,8 @@ async fn waiting_members_page_once_and_nothing_else_does() {
     agent.stop().await;
     let events = upgrade.messages();
     // A pager gets a new incident, because someone may have acknowledged the open one.
-    assert_eq!(Vec::from_iter(events.iter().map(|event| &event["event_action"])), ["resolve", "trigger"]);
+    let actions: Vec<_> = events.iter().map(|event| &event["event_action"]).collect();
+    assert_eq!(actions, ["resolve", "trigger"]);
     assert!(events.iter().all(|event| event["dedup_key"] == last["dedup_key"]), "{events:#?}");
     assert_eq!(events[1]["payload"]["summary"], "3 alerts firing: alertname=DatabaseDown");
 }

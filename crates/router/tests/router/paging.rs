@@ -76,14 +76,14 @@ async fn each_critical_member_of_a_rolling_failure_pages_within_a_minute() {
     let mut router = run(builder()).await;
     raise(&router, "minor", Severity::Warning).await;
     for node in 0..16 {
-        let pages = pager.accepted().len();
+        let before = pager.accepted().len();
         raise(&router, &node.to_string(), Severity::Critical).await;
         if node == 8 {
             router.crash().await;
             router = run(builder()).await;
         }
         wait(60).await;
-        assert!(pager.accepted().len() > pages, "node {node}");
+        assert!(pager.accepted().len() > before, "node {node}");
         assert!(node == 0 || last(&pager).notice() == Some(Notice::HigherSeverity), "node {node}");
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tidegate_detect::NodeFatal;
-use tidegate_event::{Event, EventKind, LogLevel, LogRecord, Severity, Signal};
+use tidegate_event::{Event, EventKind, Fields, LogLevel, LogRecord, Severity, Signal};
 use tidegate_router::{Integration, RouterErrorKind, Subscription};
 use tidegate_sink::{EventKinds, SinkErrorKind};
 use tidegate_store::{MemoryLog, StoreErrorKind};
@@ -370,7 +370,7 @@ async fn lines_pass_a_failing_state_until_one_opens_an_issue() {
     let mut arrived = Vec::new();
     for (text, level) in [("one", LogLevel::Information), ("fatal", LogLevel::Fatal)] {
         let line = LogRecord::new(resource("a"), text, world.now()).with_level(level);
-        drop(feed.publish_line(line.into(), text));
+        drop(feed.publish_line(line.with_fields(Fields::from_iter([("ProcessId", 7)])).into(), text));
         wait(20).await;
         arrived.push(sink.accepted());
     }

@@ -8,7 +8,7 @@ use tidegate_event::{IssueEvent, IssueKey};
 use tidegate_store::Mark;
 
 use super::writer::Batch as _;
-use super::{Lines, Storage, StoreFault};
+use super::{Lines, Storage};
 
 impl Storage {
     /// Keeps the issues that a log line has opened, until the next save.
