@@ -12,7 +12,7 @@ use tidegate_event::Resource;
 use crate::wire::{Item, Pulse};
 
 /// The most positions. A further one replaces the one that has been silent for the longest time.
-pub(crate) const MAX_LOGS: usize = 2000;
+pub(crate) const MAX_POSITIONS: usize = 2000;
 
 /// The positions, by the [`key`] of the sender's log and node.
 ///
@@ -82,7 +82,7 @@ impl Positions {
     fn position(&mut self, log: u64, node: &Resource, now: DateTime<Utc>) -> &mut Position {
         let key = key(log, node);
         let first = self.0.get(&log).copied().unwrap_or_default();
-        if self.0.len() >= MAX_LOGS
+        if self.0.len() >= MAX_POSITIONS
             && !self.0.contains_key(&key)
             && let Some((&oldest, _)) = self.0.iter().min_by_key(|(_, position)| position.seen)
         {

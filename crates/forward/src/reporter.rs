@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use chrono::{DateTime, Utc};
 use futures::future::{self, join_all};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::error::describe;
@@ -130,6 +131,11 @@ fn send_samples(live: &broadcast::Sender<Arc<Event>>, signals: &[Signal]) {
     }
 }
 
+/// Adds the sample that carries each gap, or its end, before that signal.
+fn with_gap_samples(signals: Vec<Signal>, at: DateTime<Utc>) -> Vec<Signal> {
+    signals.into_iter().flat_map(|signal| [gap_sample(&signal, at), Some(signal)]).flatten().collect()
+}
+
 /// Keeps a sample out of the log of the local router. That router still needs it to see the end of a gap.
 fn hide_from_sinks(signal: &mut Signal) {
     if let Signal::Event(Event::Metric(sample)) = signal {
@@ -185,23 +191,22 @@ impl<S: Source> Source for Watched<S> {
         let report = move |result: Result<Intake, SourceError>| {
             let mut intake = result.inspect_err(|error| state.set_error(Some(error)))?;
             let now = clock.system_time();
-            // A gap travels with the data that ends it, because their order matters.
-            let with_gaps = |signals: Vec<Signal>| -> Vec<Signal> {
-                signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]).flatten().collect()
+            let hide_samples = |signals: &mut [Signal]| {
+                if !has_local_samples {
+                    signals.iter_mut().for_each(hide_from_sinks);
+                }
             };
+            // A gap travels with the data that ends it, because their order matters: live with samples, or in the log with lines.
             if state.interval.is_some() {
-                send_samples(&live, &with_gaps(intake.signals.clone()));
+                send_samples(&live, &with_gap_samples(intake.signals.clone(), now));
                 if let Some(list) = VolumeList::of(&intake.signals) {
                     *state.volumes() = Some(list);
                 }
+                hide_samples(&mut intake.signals);
             } else {
                 send_samples(&live, &intake.signals);
-            }
-            if !has_local_samples {
-                intake.signals.iter_mut().for_each(hide_from_sinks);
-            }
-            if state.interval.is_none() {
-                intake.signals = with_gaps(intake.signals);
+                hide_samples(&mut intake.signals);
+                intake.signals = with_gap_samples(intake.signals, now);
             }
             Ok(intake)
         };

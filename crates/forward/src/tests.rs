@@ -14,7 +14,7 @@ use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 
 use crate::nodes::{MAX_NODES, MISSING, MISSING_REASON};
-use crate::positions::MAX_LOGS;
+use crate::positions::MAX_POSITIONS;
 use crate::wire::{Batch, Item, Pulse};
 use crate::{Agents, Forwarder, NodeReporter, SubmitError};
 
@@ -261,7 +261,7 @@ async fn senders_and_nodes_are_bounded() {
         assert_eq!(tokio::join!(agents.submit(&body), central.save()).0, Ok(()));
     }
     let cursor = central.cursor.expect("saved");
-    assert_eq!(cursor.as_str().matches("next").count(), MAX_LOGS);
+    assert_eq!(cursor.as_str().matches("next").count(), MAX_POSITIONS);
     assert_eq!(cursor.as_str().matches("is_listed").count(), MAX_NODES);
 }
 
