@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 #[cfg(unix)]
 use super::error::Replaced;
-use super::error::{io_error, is_full};
+use super::error::io_error;
 use super::lock::{self, LockId};
 use super::{DirLock, File, Files, private};
 use crate::{StoreError, StoreErrorKind};
@@ -36,15 +36,11 @@ impl Folder {
     pub fn at(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         create(&path, private::create_folder)?;
-        Ok(Self::unchecked(path))
+        Ok(Self::created_by_lock(path))
     }
 
-    /// Like [`at`](Self::at), but on a full disk a missing folder is empty until it can be created.
-    pub(super) fn at_when_possible(path: &Path) -> io::Result<Self> {
-        Self::at(path).or_else(|error| if is_full(&error) { Ok(Self::unchecked(path.to_owned())) } else { Err(error) })
-    }
-
-    fn unchecked(path: PathBuf) -> Self {
+    /// Like [`at`](Self::at), but [`lock`](Files::lock) creates the folder. On a full disk, it is empty until that is possible.
+    pub(super) fn created_by_lock(path: PathBuf) -> Self {
         Self { path, lock: Arc::new(Mutex::new(LastLock::Acquired(None))) }
     }
 

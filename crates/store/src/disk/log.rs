@@ -38,7 +38,7 @@ impl DiskLog {
     /// be read; [`StoreErrorKind::Invalid`] when the log has an unsupported format; others when the folder cannot be
     /// read or written. A full disk is no error.
     pub fn open(dir: impl AsRef<Path>, options: DiskLogOptions) -> Result<Self, StoreError> {
-        Self::open_in(Arc::new(open_folder(dir.as_ref())?), options)
+        Self::open_in(Arc::new(Folder::created_by_lock(dir.as_ref().to_owned())), options)
     }
 
     /// Like [`open`](Self::open), for other [`Files`].
@@ -110,11 +110,6 @@ impl DiskLog {
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
-}
-
-/// Opens the folder of a store, or creates it.
-pub(super) fn open_folder(dir: &Path) -> Result<Folder, StoreError> {
-    Folder::at_when_possible(dir).map_err(|error| io_error(format!("creating the folder {}", dir.display()), error))
 }
 
 #[async_trait]
