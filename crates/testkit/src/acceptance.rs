@@ -35,7 +35,7 @@
 //! }
 //! ```
 //!
-//! For another protocol, implement [`Endpoint`] for its server and call [`SinkTests::new`].
+//! For another protocol, such as that of a database or a queue, implement [`Endpoint`] and call [`SinkTests::new`].
 #![allow(clippy::expect_used, clippy::panic, reason = "a failed check fails the test")]
 
 mod channel;

@@ -3,7 +3,7 @@
 //! `acceptance::SinkTests` includes it. Use this module directly for a sink without a server, or in a test without tokio.
 //!
 //! [`check`] tests the sinks that a function creates, each with an empty service or mock. A [`Suite`] checks more rules
-//! if it has more information: the state of the service, an event that it rejects, the secrets. It runs on any async
+//! if it has more information: the state of the service, its stored lines, an event that it rejects, the secrets. It runs on any async
 //! runtime. Set a timeout around it, because the suite waits for every delivery.
 //!
 //! A [`Report`] has the result of each rule. For a broken rule it shows the result, the expectation and a hint; for a
@@ -70,6 +70,7 @@ pub struct Shown {
 }
 
 type View<S> = Box<dyn Fn(&S, &IssueEvent) -> Shown>;
+type Stored<S> = Box<dyn Fn(&S, &Event) -> Option<bool>>;
 type Rebuild<S> = Box<dyn Fn(&S) -> Profile>;
 type Deletion<S> = Box<dyn Fn(&S, &IssueEvent)>;
 
@@ -79,6 +80,7 @@ pub struct Suite<S, F> {
     make: F,
     rebuild: Option<Rebuild<S>>,
     view: Option<View<S>>,
+    stored: Option<Stored<S>>,
     lookup: bool,
     rejected: Option<Event>,
     secrets: Vec<String>,
@@ -102,6 +104,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
             make,
             rebuild: None,
             view: None,
+            stored: None,
             lookup: false,
             rejected: None,
             secrets: Vec::new(),
@@ -116,6 +119,17 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     /// Sets the function that reads the state of an issue's episode from the service of a sink.
     pub fn with_view(mut self, view: impl Fn(&S, &IssueEvent) -> Shown + 'static) -> Self {
         self.view = Some(Box::new(view));
+        self
+    }
+
+    /// Sets the function that returns whether the service of a sink has a log line or a sample. Each has its own message or name.
+    pub fn with_stored(self, has_stored: impl Fn(&S, &Event) -> bool + 'static) -> Self {
+        self.with_partly_stored(move |sink, event| Some(has_stored(sink, event)))
+    }
+
+    /// Like [`with_stored`](Self::with_stored), with `None` for an event that cannot be read.
+    pub(crate) fn with_partly_stored(mut self, has_stored: impl Fn(&S, &Event) -> Option<bool> + 'static) -> Self {
+        self.stored = Some(Box::new(has_stored));
         self
     }
 

@@ -48,7 +48,7 @@ pub async fn serve(mock: &impl HttpMock) -> Server {
 
 /// A running server in front of a [`Mock`].
 pub trait Endpoint: Send + Sync + 'static {
-    /// Returns the address for the sink, such as `smtp://127.0.0.1:2525`.
+    /// Returns the address for the sink, such as `smtp://127.0.0.1:2525`. Without a port, the tests skip the closed port.
     fn url(&self) -> String;
 
     /// Returns the number of requests so far. The protocol defines a request; for e-mail it is a whole message.

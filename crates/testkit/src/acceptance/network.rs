@@ -22,12 +22,16 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         println!("network faults");
         let rig = self.rig().await;
         let url = rig.server.url();
-        let scheme = url.split(':').next().unwrap_or_default();
-        let port = ClosedPort::reserve();
-        let sink = (self.sink)(&port.url().replacen("http", scheme, 1));
-        assert_delivery_unreachable(&sink).await;
-        if !has_offline_probe(&rig).await {
-            assert_probe_unreachable(&sink).await;
+        if has_port(&url) {
+            let scheme = url.split(':').next().unwrap_or_default();
+            let port = ClosedPort::reserve();
+            let sink = (self.sink)(&port.url().replacen("http", scheme, 1));
+            assert_delivery_unreachable(&sink).await;
+            if !has_offline_probe(&rig).await {
+                assert_probe_unreachable(&sink).await;
+            }
+        } else {
+            println!("skipped the closed port, because the URL has no port");
         }
         let Some(server) = rig.server.as_http() else { return };
         assert_faults(&rig.sink, server, self.expected.clone()).await;
@@ -110,6 +114,13 @@ pub async fn assert_unreachable<S: Sink>(sink: impl FnOnce(&str) -> S) {
     let sink = sink(&port.url());
     assert_delivery_unreachable(&sink).await;
     assert_probe_unreachable(&sink).await;
+}
+
+/// Returns whether an address has a port. `sqlite::memory:` and `unix:///run/queue` have none.
+fn has_port(url: &str) -> bool {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split(['/', '?', '#', ';']).next().unwrap_or_default();
+    authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
 }
 
 async fn assert_delivery_unreachable(sink: &impl Sink) {

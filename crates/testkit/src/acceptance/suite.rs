@@ -21,6 +21,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             let missing = Shown { open: false, copies: 0 };
             suite = suite.with_view(move |rig, issue| view(&rig.mock, issue).unwrap_or(missing));
         }
+        suite = suite.with_partly_stored(|rig, event| rig.mock.has_stored(event));
         if self.lookup {
             suite = suite.with_lookup();
         }

@@ -1,6 +1,6 @@
 //! Rules for batches and the profile.
 
-use tidegate_event::EventKind;
+use tidegate_event::{Event, EventKind};
 use tidegate_sink::{Delivery, Outcome, Sink};
 
 use super::{Breach, Suite, accept, broken, deliver};
@@ -91,6 +91,40 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
             accept(&sink, &sample::delivery(sample::event(kind, 1))).await?;
         }
         Ok(())
+    }
+
+    pub(super) async fn accepts_lines(&self) -> bool {
+        let kinds = self.sink().await.profile().kinds();
+        kinds.contains(EventKind::Log) || kinds.contains(EventKind::Metric)
+    }
+
+    pub(super) async fn accepted_items_are_stored(&self) -> Result<(), Breach> {
+        let mut result =
+            Err(Breach::Skipped("add a way to read the lines with `Suite::with_stored` or `Mock::has_stored`"));
+        let Some(has_stored) = &self.stored else { return result };
+        let sink = self.sink().await;
+        let profile = sink.profile();
+        let lines =
+            ["first", "second", "third"].map(|word| Event::from(sample::log(&format!("the {word} stored line"))));
+        let samples =
+            ["first", "second", "third"].map(|word| Event::from(sample::metric(&format!("stored.{word}"), 1.0)));
+        for events in [lines, samples].iter().filter(|[first, ..]| profile.kinds().contains(first.kind())) {
+            let largest = events.iter().map(Event::size_bytes).fold(1, usize::max);
+            for events in events.chunks(profile.batch().min(profile.batch_bytes() / largest).max(1)) {
+                let batch: Vec<Delivery> = events.iter().cloned().map(sample::delivery).collect();
+                for (event, outcome) in events.iter().zip(deliver(&sink, &batch).await?) {
+                    match (outcome, has_stored(&sink, event)) {
+                        (Outcome::Accepted(_), Some(true)) => result = Ok(()),
+                        (Outcome::Accepted(_), Some(false)) => {
+                            return broken(format!("{event:?} was accepted, but is missing"));
+                        }
+                        (Outcome::Accepted(_), None) => {}
+                        (other, _) => return broken(format!("{event:?} was not accepted: {other:?}")),
+                    }
+                }
+            }
+        }
+        result
     }
 
     pub(super) async fn the_profile_stays_the_same(&self) -> Result<(), Breach> {

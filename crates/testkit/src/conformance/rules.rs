@@ -22,6 +22,14 @@ pub(super) async fn run<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S, F
     let mut report = Report::default();
     check_deliveries(suite, &mut report).await;
     check_behaviour(suite, &mut report).await;
+    // Other sinks do not list it, because their tests can compare the skipped rules.
+    if AssertUnwindSafe(suite.accepts_lines()).catch_unwind().await.unwrap_or_default() {
+        rules! { report, suite:
+            accepted_items_are_stored after every_kind_of_its_profile_is_taken:
+                "the service has each accepted log line and sample",
+                "write each item of the batch, and return `Accepted` only after the service has confirmed it";
+        }
+    }
     report
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use broken::{Broken, Fault};
 use futures::executor::block_on;
-use tidegate_event::{EventKind, IssueEvent, Severity};
+use tidegate_event::{Event, EventKind, IssueEvent, Severity};
 use tidegate_sink::{Sink, SinkErrorKind};
 use tidegate_testkit::conformance::{Failure, Report, Shown, Suite, check};
 use tidegate_testkit::faults::{self, FaultySink, Script};
@@ -76,6 +76,22 @@ fn rules_for_unsupported_kinds_are_skipped() {
     let text = report.to_string();
     assert!(text.contains("skipped  a_second_close_does_no_harm: the sink does not accept issues\n"), "{text}");
     assert!(text.contains("passed   any_text_is_taken\n"), "{text}");
+}
+
+#[test]
+fn stored_lines_are_checked_if_they_can_be_read() {
+    const RULE: &str = "accepted_items_are_stored";
+    let suite = || Suite::new(async || BatchService::new("logs"));
+    assert!(block_on(suite().run()).skipped().contains(&RULE));
+    // The last case loses all but the first item of a batch.
+    for (kinds, most, is_broken) in [(2, usize::MAX, false), (1, usize::MAX, true), (2, 1, true)] {
+        let has_stored = move |logs: &BatchService, event: &Event| {
+            [EventKind::Log, EventKind::Metric][..kinds].contains(&event.kind())
+                && logs.items().iter().take(most).any(|item| *item.event == *event)
+        };
+        let report = block_on(suite().with_stored(has_stored).run());
+        assert_eq!((report.broken() == [RULE], report.skipped().contains(&RULE)), (is_broken, false), "{report}");
+    }
 }
 
 #[test]
