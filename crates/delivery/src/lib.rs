@@ -70,7 +70,7 @@ pub use self::{
     replay::{Replay, Replayed},
     route::{alert_key, integration_of_group, is_alert},
     saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue, save_issue_with},
-    saved::lanes::{SavedLanes, deletions},
+    saved::lanes::{INTEGRATION_SPACES, SavedLanes, deletions},
     saved::logs::{READ_BYTES, end_of},
     saved::migrate::migrate,
     saved::notifications::{Notifications, load_notification},

@@ -1,9 +1,10 @@
 use std::time::Duration;
 
+use serde::{Serialize, Serializer};
 use tidegate_delivery::CallResult;
 
 /// The calls of a sink, by result and by duration.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Calls {
     /// The number of calls whose events were all accepted.
@@ -15,6 +16,7 @@ pub struct Calls {
     /// The number of calls whose duration is between the previous one of the [`LIMITS`](Self::LIMITS) and this one.
     pub durations: [u64; Self::LIMITS.len()],
     /// The duration of all calls.
+    #[serde(serialize_with = "seconds")]
     pub total_duration: Duration,
 }
 
@@ -52,4 +54,8 @@ impl Calls {
         }
         self.total_duration += duration;
     }
+}
+
+fn seconds<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_f64(duration.as_secs_f64())
 }

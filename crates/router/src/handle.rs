@@ -10,7 +10,7 @@ use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use crate::engine::{AcknowledgementChange, Closing, Episodes, Scope, SourceState};
+use crate::engine::{AcknowledgementChange, Episodes, Scope, SourceState};
 use crate::intake_queue::IntakeQueue;
 use crate::listener_task::Target;
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, RouterError, RouterErrorKind, Snapshot};
@@ -61,12 +61,9 @@ pub(crate) enum Request {
     Integrations(oneshot::Sender<Vec<Integration>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
     Pause(oneshot::Sender<bool>),
-    /// Starts to close the alerts of an integration, unless it does so already.
-    CloseAlerts {
-        integration: Name,
-        retries_now: bool,
-        reply: oneshot::Sender<Result<Closing, RouterError>>,
-    },
+    CloseAndRemove(Name, oneshot::Sender<Result<(), RouterError>>),
+    CloseAndReplace(Box<Integration>, oneshot::Sender<Result<(), RouterError>>),
+    RetryDeadLetters(Name, oneshot::Sender<Result<usize, RouterError>>),
     DeleteCluster(Name, oneshot::Sender<Result<(), RouterError>>),
 }
 
@@ -111,7 +108,7 @@ pub(crate) struct EpisodeMute {
 /// | [Report issues and events](#report-issues-and-events) | `raise`, `clear`, `publish` |
 /// | [Submit Prometheus alerts](#submit-prometheus-alerts) | `submit_alerts` |
 /// | [Change sources and clusters](#change-sources-and-clusters) | `add_source`, `replace_source`, `delete_cluster` |
-/// | [Change integrations](#change-integrations) | `add`, `replace`, `close_and_remove` |
+/// | [Change integrations](#change-integrations) | `add`, `replace`, `close_and_replace`, `close_and_remove` |
 /// | [Acknowledge issues](#acknowledge-issues) | `acknowledge`, `unacknowledge` |
 /// | [Mute alerts](#mute-alerts) | `mute`, `mute_episode`, `unmute` |
 /// | [Close stale issues](#close-stale-issues) | `close_stale` |

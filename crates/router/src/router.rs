@@ -66,6 +66,7 @@ pub struct RouterBuilder {
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
     pub(crate) acknowledge_command: Option<String>,
+    pub(crate) has_commands: bool,
     pub(crate) acknowledgement_timeout: Option<Duration>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
@@ -106,6 +107,7 @@ impl Default for RouterBuilder {
             guide: None,
             external_url: None,
             acknowledge_command: None,
+            has_commands: false,
             acknowledgement_timeout: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
@@ -264,6 +266,13 @@ impl RouterBuilder {
     /// the issue will escalate, and the message has neither a button nor a link to the status page. Default: none.
     pub fn with_acknowledge_command(mut self, command: impl Into<String>) -> Self {
         self.acknowledge_command = Some(command.into());
+        self
+    }
+
+    /// Declares that the program is the agent, so that the remedies for an integration can name its commands.
+    #[doc(hidden)]
+    pub fn with_agent_commands(mut self) -> Self {
+        self.has_commands = true;
         self
     }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 use tidegate_delivery::Integration;
 use tidegate_event::Name;
 use tidegate_sink::{Delivery, Outcome, Probe, Sink, SinkError, SinkErrorKind};
+use tracing::Instrument as _;
 
 use crate::guard::guarded;
 
@@ -52,6 +53,7 @@ impl SinkCaller {
     {
         // A sink can also panic before it returns its future.
         let call = IN_SINK_CALL.scope((), async { start().await });
+        let call = call.instrument(tracing::info_span!("sink", integration = %self.integration));
         match tokio::time::timeout(self.timeout, guarded("sink", &self.integration, call)).await {
             Ok(Ok(result)) => result,
             Ok(Err(panic)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, panic)),

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use serde::{Serialize, Serializer};
 use tidegate_detect::internal::MissingData;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
@@ -129,7 +130,9 @@ impl SourceStatus {
 }
 
 /// The state of an integration. Counters start at 0 when the router starts.
-#[derive(Debug, Clone, PartialEq, Eq)]
+///
+/// It serialises with the names of its fields. Times are RFC 3339, durations are seconds, and `last_error` has `at` and `why`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct IntegrationStatus {
     /// The name.
@@ -145,12 +148,13 @@ pub struct IntegrationStatus {
     /// Their approximate size in memory.
     pub waiting_bytes: usize,
     /// How long the oldest of these logs and metrics has waited since its timestamp; `None` if none waits.
+    #[serde(serialize_with = "seconds")]
     pub batch_delay: Option<TimeDelta>,
     /// The number of metric series that it has selected in the last hour. Above 7,000, this is an estimate.
     pub series: usize,
     /// The number of accepted events.
     pub delivered: u64,
-    /// The number of rejected events, which are now dead letters.
+    /// The number of rejections that made an event a dead letter. A successful retry does not lower it.
     pub rejected: u64,
     /// The number of logs and metrics dropped because of their age or a size limit. An upper bound.
     pub lost: u64,
@@ -163,6 +167,7 @@ pub struct IntegrationStatus {
     /// When the last event was accepted; `None` if none was since the start.
     pub last_success: Option<DateTime<Utc>>,
     /// The last error or rejection since the start, and its time.
+    #[serde(serialize_with = "error_object")]
     pub last_error: Option<(DateTime<Utc>, String)>,
 }
 
@@ -195,6 +200,21 @@ impl IntegrationStatus {
     }
 }
 
+#[expect(clippy::ref_option, reason = "serde passes a reference")]
+fn seconds<S: Serializer>(delay: &Option<TimeDelta>, serializer: S) -> Result<S::Ok, S::Error> {
+    delay.map(TimeDelta::as_seconds_f64).serialize(serializer)
+}
+
+#[expect(clippy::ref_option, reason = "serde passes a reference")]
+fn error_object<S: Serializer>(error: &Option<(DateTime<Utc>, String)>, serializer: S) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct Error<'a> {
+        at: DateTime<Utc>,
+        why: &'a str,
+    }
+    error.as_ref().map(|(at, why)| Error { at: *at, why }).serialize(serializer)
+}
+
 /// The undelivered events after a shutdown. With stores on disk, they are delivered after the next start.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -212,7 +232,7 @@ impl Leftover {
     ///
     /// # Errors
     /// [`RouterErrorKind::Undelivered`] with the names and causes, if events still wait, were rejected or dropped in this run,
-    /// or an integration does not work at the end.
+    /// or an integration does not work at the end. A dead letter that was delivered later does not count.
     pub fn into_result(self) -> Result<(), RouterError> {
         if self.reports.is_empty() {
             return Ok(());

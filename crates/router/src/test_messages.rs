@@ -1,3 +1,4 @@
+use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +27,15 @@ pub struct TestError {
     /// Whether a test issue may have opened and was not closed.
     pub leaves_issue: bool,
 }
+
+/// Writes the message.
+impl fmt::Display for TestError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl std::error::Error for TestError {}
 
 /// Sends test messages to an integration: one message, or an issue that opens and closes. With a severity, it is an issue
 /// that stays open for 30 seconds. `report` receives the description and the result of each delivery.

@@ -299,6 +299,7 @@ pub(crate) async fn build(
         .with_complete_configuration()
         .with_detector(tests.detector())
         .with_steady_issues(is_steady)
+        .with_agent_commands()
         .with_acknowledge_command(format!("{PROGRAM} ack"));
     if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);

@@ -33,7 +33,7 @@ impl Page {
 
 /// Builds the router, and serves `page` on a free port of this machine.
 pub(crate) async fn session(router: RouterBuilder, page: Option<Page>) -> Result<Session, Failure> {
-    let router = router.build().map_err(|error| Failure::failed(&error))?;
+    let router = router.with_agent_commands().build().map_err(|error| Failure::failed(&error))?;
     let mut server = None;
     if let Some(Page { settings, reserved }) = page {
         let bind = async || {

@@ -1,4 +1,4 @@
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use bytes::Bytes;
 use chrono::{DateTime, TimeDelta, Utc};
@@ -13,6 +13,10 @@ use crate::history::Attempt;
 pub struct Retention {
     dead_letters: RetentionIndex,
     history: RetentionIndex,
+    /// The keys of the dead letters of this run.
+    new_letters: HashSet<String, foldhash::fast::FixedState>,
+    /// The number of those that were dropped.
+    expired_letters: usize,
 }
 
 impl Default for Retention {
@@ -24,6 +28,8 @@ impl Default for Retention {
                 bytes: 64 * 1024 * 1024,
             }),
             history: RetentionIndex::new(Limits { age: TimeDelta::days(7), groups: 10_000, bytes: 16 * 1024 * 1024 }),
+            new_letters: HashSet::default(),
+            expired_letters: 0,
         }
     }
 }
@@ -32,6 +38,11 @@ impl Retention {
     /// Returns the number of dead letters.
     pub fn dead_letters(&self) -> usize {
         self.dead_letters.groups.len()
+    }
+
+    /// Returns the number of events that became dead letters since the start, and were not delivered later.
+    pub fn undelivered(&self) -> usize {
+        self.new_letters.len() + self.expired_letters
     }
 
     /// Adds the records that exist at the start.
@@ -45,10 +56,17 @@ impl Retention {
     pub fn follow(&mut self, changes: &mut Vec<Change>, now: DateTime<Utc>) {
         let before = (self.dead_letters.groups.len(), self.history.groups.len());
         for Change { space, key, value } in &*changes {
-            match value {
-                Some(value) => self.note(*space, key, value.len(), now),
-                None if *space == Space::DeadLetter => self.dead_letters.forget(key),
-                None => {}
+            match (space, value) {
+                (Space::DeadLetter, Some(value)) => {
+                    self.note(*space, key, value.len(), now);
+                    self.new_letters.insert(key.clone());
+                }
+                (Space::DeadLetter, None) => {
+                    self.dead_letters.forget(key);
+                    self.new_letters.remove(key);
+                }
+                (_, Some(value)) => self.note(*space, key, value.len(), now),
+                (_, None) => {}
             }
         }
         if before == (0, 0) && self.dead_letters.groups.is_empty() && self.history.groups.is_empty() {
@@ -58,6 +76,7 @@ impl Retention {
         if !dropped.is_empty() {
             tracing::warn!(dropped = dropped.len(), "dropped the oldest dead letters, because of their age or number");
         }
+        self.expired_letters += dropped.iter().filter(|(key, _)| self.new_letters.remove(key)).count();
         changes.extend(dropped.into_iter().map(|(key, _)| Change::delete(Space::DeadLetter, key)));
         for (group, bits) in self.history.expire(now) {
             changes.extend(Attempt::keys(&group, bits).map(|key| Change::delete(Space::History, key)));

@@ -24,6 +24,11 @@ impl Again {
         self.letters.get(&id).is_some_and(Option::is_some)
     }
 
+    /// Returns whether any delivery is not settled.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.letters.values().any(Option::is_some)
+    }
+
     /// Returns the letter of a delivery that is settled now.
     pub(crate) fn settled(&mut self, id: DeliveryId) -> Option<DeliveryId> {
         self.letters.get_mut(&id)?.take()

@@ -192,6 +192,33 @@ impl AlertLane {
         self.outbox.end_backoff(now);
     }
 
+    /// Sends only the notifications that wait now, until [`end_drain`](Self::end_drain). They go out at once, even if the
+    /// integration is paused, because its key may be valid again.
+    #[doc(hidden)]
+    pub fn begin_drain(&mut self, gate: &mut Gate, now: DateTime<Utc>) {
+        gate.end_pause();
+        self.outbox.end_backoff(now);
+        self.outbox.begin_drain();
+    }
+
+    /// Returns whether the notifications of the drain were delivered.
+    #[doc(hidden)]
+    pub fn is_drained(&self) -> bool {
+        self.outbox.is_drained()
+    }
+
+    /// Sends all events again.
+    #[doc(hidden)]
+    pub fn end_drain(&mut self) {
+        self.outbox.end_drain();
+    }
+
+    /// Returns the number of notifications that wait or are being sent.
+    #[doc(hidden)]
+    pub fn waiting_notifications(&self) -> usize {
+        self.outbox.waiting_notifications()
+    }
+
     /// Forgets old delivered notifications, and limits the memory for waiting events. Returns the dead letters.
     ///
     /// A lane without a [`Pipeline`](crate::Pipeline) also ends the holds of duplicates here.
@@ -220,6 +247,22 @@ impl AlertLane {
     /// Returns the change that saves its destination. `position`: in the journal, if a program reads one.
     pub(crate) fn record(&self, position: Position) -> Change {
         LaneRecord::new(position, self.destination().clone()).put(alerts_key(self.outbox.integration()))
+    }
+
+    /// Gives the deliveries of issues new IDs, and returns the change that saves this. Call it before the first delivery.
+    #[doc(hidden)]
+    pub fn set_id_salt(&mut self, salt: u64) -> Option<Change> {
+        let record = self.saved.as_mut()?;
+        record.id_salt = Some(salt);
+        self.outbox.set_id_salt(record.id_salt);
+        Some(record.put(alerts_key(self.outbox.integration())))
+    }
+
+    /// Returns whether a change deletes the record of the lane; `None` if it changes another record.
+    #[doc(hidden)]
+    pub fn is_deleted_by(&self, change: &Change) -> Option<bool> {
+        (change.space == LaneRecord::SPACE && change.key == alerts_key(self.outbox.integration()))
+            .then_some(change.value.is_none())
     }
 
     /// Returns the deletion of all records.

@@ -269,6 +269,12 @@ impl BatchLane {
         self.flushing = true;
     }
 
+    /// Lets incomplete batches wait again.
+    #[doc(hidden)]
+    pub fn end_flush(&mut self) {
+        self.flushing = false;
+    }
+
     /// Sets whether the lane waits for the save of its cursor before a crash could repeat more than 10,000 events.
     #[doc(hidden)]
     pub fn limit_repeats(&mut self, is_limited: bool) {
@@ -386,6 +392,19 @@ impl BatchLane {
     /// Returns whether it has not yet read all events that were in the log at its start.
     pub fn has_unread_backlog(&self) -> bool {
         self.position < self.attempted_to
+    }
+
+    /// Returns whether all events before `end` were delivered, and those that were in the log at its start.
+    #[doc(hidden)]
+    pub fn has_delivered(&self, end: Position) -> bool {
+        self.cursor() >= end.max(self.attempted_to) && !self.again.is_waiting()
+    }
+
+    /// Returns the number of events before `end`, or in the log at its start, that it has not read. Some may be for others.
+    #[doc(hidden)]
+    pub fn unread(&self, end: Position) -> u64 {
+        // The first event has the position 1.
+        end.max(self.attempted_to).number().saturating_sub(self.position.number().max(1))
     }
 
     /// Returns whether everything was delivered.

@@ -1,4 +1,4 @@
-//! The lane that closes the alerts of an integration before its removal.
+//! The lane that closes the alerts of an integration before its removal, or in its former destination.
 
 use chrono::{DateTime, Utc};
 use tidegate_event::IssueEvent;

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_base::Random;
 use tidegate_event::{Event, Name, time};
 use tidegate_sink::{Delivery, DeliveryId, Reason, Receipt};
 use tidegate_store::{Change, Space};
@@ -58,6 +59,14 @@ impl DeadLetter {
             asked: None,
             outdated: false,
         }
+    }
+
+    /// Requests a retry, and returns the change that saves the request. An earlier request stays, because it may be under way.
+    #[doc(hidden)]
+    pub fn request_retry(&mut self, integration: &str, random: &mut Random) -> Change {
+        self.asked.get_or_insert_with(|| random.below(u64::MAX) | 1);
+        self.outdated = false;
+        self.change(integration)
     }
 
     /// Returns the change that saves it.

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use serde::Serialize;
 use tidegate_base::Random;
 use tidegate_sink::{Probe, Profile, Rate, Reason, SinkError, SinkErrorKind};
 
@@ -62,12 +63,15 @@ struct Shut {
 }
 
 /// The health of an integration.
-#[derive(Debug, Clone, PartialEq, Eq)]
+///
+/// It serialises as an object with the variant in `state`, such as `{"state": "working"}`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(tag = "state", rename_all = "lowercase")]
 pub enum Health {
     /// Deliveries succeed, or there are none.
     Working,
     /// The last deliveries failed or were rejected, and are retried. In the status of an integration, also: the service has rejected an alert that
-    /// is still open, and accepted nothing since.
+    /// is still open, and accepted nothing since; or the integration only closes its alerts.
     Failing {
         /// The start of the failure.
         since: DateTime<Utc>,
@@ -390,7 +394,8 @@ impl Gate {
     }
 
     /// Returns whether the integration is paused or stopped, or its deliveries have failed for `duration`.
-    pub(crate) fn has_failed_for(&self, duration: Duration, now: DateTime<Utc>) -> bool {
+    #[doc(hidden)]
+    pub fn has_failed_for(&self, duration: Duration, now: DateTime<Utc>) -> bool {
         self.shut.is_some() || self.failing_since.is_some_and(|since| later(since, duration) <= now)
     }
 

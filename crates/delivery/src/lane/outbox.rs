@@ -6,6 +6,7 @@
 mod agent;
 mod closing;
 mod delivered;
+mod drain;
 mod entry;
 mod handover;
 mod overflow;
@@ -51,6 +52,8 @@ use crate::Policy;
 pub(crate) struct Outbox {
     integration: Name,
     ids: DeliveryNamespace,
+    /// The same for issues. Unlike a notification, an open issue must reach a service again after its alert was closed there.
+    issue_ids: DeliveryNamespace,
     profile: Profile,
     policy: Policy,
     entries: Slab<Entry>,
@@ -58,6 +61,8 @@ pub(crate) struct Outbox {
     /// The entries with an event to send.
     queue: Queue,
     turns: u64,
+    /// The only entries that are sent, during the drain before a removal.
+    draining: Option<BTreeSet<usize>>,
     /// Notifications without an event to send, oldest first. Some have been sent again since.
     idle: BTreeSet<(DateTime<Utc>, usize)>,
     calls: BTreeMap<Ticket, Call>,
@@ -88,8 +93,10 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     pub(super) fn new(integration: Name, profile: &Profile, policy: &Policy) -> Self {
+        let ids = DeliveryId::namespace(&integration);
         Self {
-            ids: DeliveryId::namespace(&integration),
+            ids,
+            issue_ids: ids,
             integration,
             profile: profile.clone(),
             policy: policy.clone(),
@@ -97,6 +104,7 @@ impl Outbox {
             index: HashMap::default(),
             queue: Queue::default(),
             turns: 0,
+            draining: None,
             idle: BTreeSet::new(),
             calls: BTreeMap::new(),
             next_ticket: 0,
@@ -120,6 +128,19 @@ impl Outbox {
     pub(super) fn configure(&mut self, profile: &Profile, policy: &Policy) {
         self.profile = profile.clone();
         self.policy = policy.clone();
+    }
+
+    /// Gives the deliveries of issues other IDs than in earlier lanes of this name.
+    pub(crate) fn set_id_salt(&mut self, salt: Option<u64>) {
+        self.issue_ids = salt.map_or(self.ids, |salt| self.ids.within(salt));
+    }
+
+    /// Returns the namespace for the deliveries of a subject.
+    fn ids_of(&self, subject: &Subject) -> DeliveryNamespace {
+        match subject {
+            Subject::Issue(_) => self.issue_ids,
+            Subject::Notification(_) => self.ids,
+        }
     }
 
     pub(crate) fn integration(&self) -> &Name {

@@ -32,6 +32,9 @@ pub(crate) struct LaneRecord {
     /// `None` in the records of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scope: Option<Scope>,
+    /// A random part of the delivery IDs of issues. Lanes from before 0.1.6 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) id_salt: Option<u64>,
 }
 
 /// Events before `until` are delivered again, with ids derived from `salt`.
@@ -56,6 +59,7 @@ impl LaneRecord {
             rewound: None,
             log: None,
             scope: None,
+            id_salt: None,
         }
     }
 

@@ -16,6 +16,9 @@ use crate::{DeadLetter, Events, Integration, RemovedIntegrations, Retention};
 /// The most positions in the bulk logs of other machines that a shared state keeps for an integration.
 const MAX_OTHER_LOGS: usize = 7;
 
+/// The spaces in which a key starts with the name of an integration.
+pub const INTEGRATION_SPACES: [Space; 4] = [Space::Lane, Space::Key, Space::History, Space::DeadLetter];
+
 /// The saved deliveries of an integration.
 #[derive(Debug)]
 pub struct SavedLanes {
@@ -82,25 +85,24 @@ impl SavedLanes {
         changes: &mut Vec<Change>,
     ) -> Result<(Self, Singles), StoreError> {
         let name = integration.name();
-        let profile = integration.profile();
         let prefix = format!("{name}/");
-        let new = || LaneRecord::of(integration);
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
         let letters = state.load(Space::DeadLetter, &prefix).await?;
-        let mut retention = Retention::default();
-        retention.restore(Space::DeadLetter, &letters);
-        retention.restore(Space::History, &state.load(Space::History, &prefix).await?);
+        let retention = load_retention(state, &prefix, &letters).await?;
         if saved.is_some() {
             removed.remove(name);
         } else if let Some((lane, renamed)) = removed.take_over(state, integration, changes).await? {
-            saved = Some(LaneRecord { address_hash: lane.address_hash, scope: lane.scope, ..new() });
+            saved = Some(LaneRecord {
+                address_hash: lane.address_hash,
+                scope: lane.scope,
+                id_salt: lane.id_salt,
+                ..LaneRecord::of(integration)
+            });
             records = renamed;
             is_changing = true;
         }
-        let new_lane =
-            || AlertLane::new(name.clone(), integration.subscription().clone(), profile, integration.policy());
-        let mut alerts = new_lane();
+        let mut alerts = new_lane(integration);
         let mut singles = Singles::default();
         let is_moved = saved.as_ref().is_some_and(|saved| !Handover { saved, integration }.continues());
         let is_known = saved.is_some() && !is_moved;
@@ -111,6 +113,7 @@ impl SavedLanes {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
+            alerts.outbox.set_id_salt(saved.as_ref().and_then(|saved| saved.id_salt));
             alerts.saved = saved;
             changes.extend(alerts.hand_over(integration, events.values().cloned(), now));
             if is_changing {
@@ -120,17 +123,68 @@ impl SavedLanes {
         } else {
             // The alerts in another destination stay as they are, but the events that wait for it go to this one.
             if is_moved {
-                let mut former = new_lane();
+                let mut former = new_lane(integration);
                 former.saved = saved;
                 former.restore(&records, events, now);
                 alerts.take_waiting(&former, now);
             }
-            changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
-            changes.push(alerts.saved.insert(LaneRecord { started_at: Some(now), ..new() }).put(alerts_key(name)));
+            start(&mut alerts, integration, records, now, changes);
         }
         alerts.outbox.avoid_ids(removed.ids_of_other_keys(integration));
         Ok((Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved }, singles))
     }
+
+    /// Like [`load_for_pipeline`](Self::load_for_pipeline), for an integration that does not continue its running lane.
+    /// The saved lane does not decide that, because it can be out of date.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    #[doc(hidden)]
+    pub async fn load_without_alerts(
+        state: &dyn StateStore,
+        integration: &Integration,
+        removed: &RemovedIntegrations,
+        now: DateTime<Utc>,
+        changes: &mut Vec<Change>,
+    ) -> Result<(Self, Singles), StoreError> {
+        let prefix = format!("{}/", integration.name());
+        let letters = state.load(Space::DeadLetter, &prefix).await?;
+        let retention = load_retention(state, &prefix, &letters).await?;
+        let mut alerts = new_lane(integration);
+        start(&mut alerts, integration, state.load(Space::Key, &prefix).await?, now, changes);
+        alerts.outbox.avoid_ids(removed.ids_of_other_keys(integration));
+        let letters = DeadLetter::requested(&letters);
+        Ok((Self { alerts, retention, letters, is_known: false, is_moved: true }, Singles::default()))
+    }
+}
+
+fn new_lane(integration: &Integration) -> AlertLane {
+    let (name, subscription) = (integration.name().clone(), integration.subscription().clone());
+    AlertLane::new(name, subscription, integration.profile(), integration.policy())
+}
+
+/// Gives a new lane its record, and deletes the `records` of the former one.
+fn start(
+    lane: &mut AlertLane,
+    integration: &Integration,
+    records: Vec<(String, Bytes)>,
+    now: DateTime<Utc>,
+    changes: &mut Vec<Change>,
+) {
+    changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
+    let record = lane.saved.insert(LaneRecord { started_at: Some(now), ..LaneRecord::of(integration) });
+    changes.push(record.put(alerts_key(integration.name())));
+}
+
+async fn load_retention(
+    state: &dyn StateStore,
+    prefix: &str,
+    letters: &[(String, Bytes)],
+) -> Result<Retention, StoreError> {
+    let mut retention = Retention::default();
+    retention.restore(Space::DeadLetter, letters);
+    retention.restore(Space::History, &state.load(Space::History, prefix).await?);
+    Ok(retention)
 }
 
 impl BatchLane {
@@ -185,7 +239,7 @@ impl BatchLane {
 /// When the state cannot be read.
 pub async fn deletions(state: &dyn StateStore, integration: &str) -> Result<Vec<Change>, StoreError> {
     let mut changes = Vec::new();
-    for space in [Space::Lane, Space::Key, Space::History, Space::DeadLetter] {
+    for space in INTEGRATION_SPACES {
         let records = state.load(space, &format!("{integration}/")).await?;
         changes.extend(records.into_iter().map(|(key, _)| Change::delete(space, key)));
     }

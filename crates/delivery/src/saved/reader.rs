@@ -115,7 +115,7 @@ impl Records {
     }
 
     /// Requests a retry of dead letters, and returns how many of them still exist. A running router starts it with
-    /// `Handle::redeliver`, others do at their next start.
+    /// `Handle::redeliver`, others do at their next start. `Handle::retry_dead_letters` does both for all letters of an integration.
     ///
     /// Each retry is a new delivery, with an id derived from `random`. Accepted letters are deleted, rejected ones stay
     /// with the new reason. A letter stays and is marked as [`outdated`](DeadLetter::outdated) if its issue or
@@ -129,11 +129,7 @@ impl Records {
         // Read them again: delivered ones must not come back.
         let mut present = self.dead_letters(None).await?.letters;
         present.retain(|kept| wanted.contains(&id(kept)));
-        let asked = present.iter().map(|KeptLetter { integration, letter }| {
-            // An earlier request may be under way.
-            let asked = letter.asked.or_else(|| Some(random.below(u64::MAX) | 1));
-            DeadLetter { asked, outdated: false, ..letter.clone() }.change(integration)
-        });
+        let asked = present.iter_mut().map(|kept| kept.letter.request_retry(&kept.integration, random));
         self.save(asked.collect()).await?;
         Ok(present.len())
     }

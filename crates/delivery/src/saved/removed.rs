@@ -171,7 +171,13 @@ impl RemovedIntegrations {
         })
     }
 
-    pub(crate) fn remove(&mut self, integration: &str) {
+    /// Returns whether one of them may have open alerts.
+    pub fn has_alerts(&self, integration: &str) -> bool {
+        self.integrations.get(integration).is_some_and(|removed| removed.alerts() > 0)
+    }
+
+    /// Forgets one of them.
+    pub fn remove(&mut self, integration: &str) {
         self.integrations.remove(integration);
     }
 

@@ -135,7 +135,8 @@ impl Additions {
         self.is_enabled.then(|| Addition { has_lines, missed_from: None }.put(added.key()))
     }
 
-    pub(super) fn remove(&self, added: Added<'_>) -> Option<Change> {
+    pub(super) fn remove(&mut self, added: Added<'_>) -> Option<Change> {
+        self.awaited.remove(&added.key());
         self.is_enabled.then(|| Change::delete(Addition::SPACE, added.key()))
     }
 

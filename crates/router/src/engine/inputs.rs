@@ -182,9 +182,11 @@ impl Engine {
                 self.additions.keep(&notification, self.issues.latest().notifications);
                 self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
             }
-            Signal::Retired { .. } | Signal::Restored { .. } => {
-                self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+            Signal::Retired { resource, why } => {
+                self.storage.add(self.issues.record_reporter(&resource, &why, source));
+                self.step(|engine| engine.sources.update_resting(&engine.issues));
             }
+            Signal::Restored { .. } => self.step(|engine| engine.sources.update_resting(&engine.issues)),
             Signal::Event(Event::Issue(_) | Event::Log(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
         }
     }

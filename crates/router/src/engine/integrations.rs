@@ -5,10 +5,12 @@ mod closing;
 mod commands;
 mod drops;
 mod links;
+mod removal;
 mod results;
 mod selection;
 mod sink_issue;
 mod state;
+mod status;
 mod tenant_text;
 
 use std::borrow::Borrow;
@@ -30,9 +32,10 @@ use tidegate_store::{Change, Position};
 use tokio::runtime;
 use tokio::task::{JoinError, JoinSet};
 
-pub(crate) use self::closing::Closing;
+use self::closing::Sending;
 pub(super) use self::commands::NextSave;
 use self::links::Links;
+pub(super) use self::removal::FormerAlerts;
 pub(super) use self::sink_issue::issue_key;
 use self::state::{Done, IntegrationState, TaskResult, Wake};
 use super::effects::Effects;
@@ -70,10 +73,12 @@ pub(super) struct Integrations {
     /// The number of the last settings of an integration.
     settings: u64,
     removed: RemovedIntegrations,
-    /// The running calls of integrations that were removed, and of former destinations.
-    former_calls: BTreeMap<Name, usize>,
+    /// The removed integrations and former destinations that still have running calls, or closes to send. The oldest is first.
+    former: Vec<IntegrationState>,
     /// The open groups of the integrations that it lacks, during a takeover.
     unclaimed_groups: SavedGroups,
+    /// Whether remedies can name the commands of the agent.
+    has_commands: bool,
     is_stopping: bool,
 }
 
@@ -110,8 +115,9 @@ impl Integrations {
             random: parts.random.fork(),
             settings: 0,
             removed: removed.map_err(|error| failed("cannot read old integrations", error))?,
-            former_calls: BTreeMap::new(),
+            former: Vec::new(),
             unclaimed_groups: groups,
+            has_commands: parts.has_commands,
             is_stopping: false,
         };
         Ok((integrations, deletions))
@@ -282,10 +288,12 @@ impl Integrations {
         let _entered = sink_runtime.as_ref().map(runtime::Handle::enter);
         let mut wake = self.send_alerts(saves, now);
         let tasks = &mut self.tasks;
-        for (_, state) in callable(&mut self.all, &self.former_calls).filter(|(_, state)| !state.is_suspended) {
+        let sends_lines =
+            |state: &&mut IntegrationState| matches!(state.sending(saves), Sending::Everything | Sending::Drain);
+        for state in callable(&mut self.all, &self.former).filter(sends_lines) {
             wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
             state.read_lines(tasks, &self.stores.bulk);
-            if !self.is_stopping {
+            if !self.is_stopping && state.closing.is_none() {
                 wake = sooner(wake, state.probe(tasks, now));
             }
             state.log_health();
@@ -298,13 +306,18 @@ impl Integrations {
     fn send_alerts(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
         let mut calls = Vec::new();
         let mut wake = None;
-        for (name, state) in callable(&mut self.all, &self.former_calls) {
-            let next = if state.is_suspended {
-                state.send_closes(&mut self.tasks, &self.links, now)
-            } else {
-                state.take_alerts(saves, now, |ticket, batch| calls.push((name.clone(), ticket, batch)))
+        for state in callable(&mut self.all, &self.former) {
+            let next = match state.sending(saves) {
+                Sending::Everything | Sending::Drain => {
+                    state.take_alerts(saves, now, |name, ticket, batch| calls.push((name.clone(), ticket, batch)))
+                }
+                Sending::Closes => state.send_closes(&mut self.tasks, &self.links, now),
+                Sending::Nothing => None,
             };
             wake = sooner(wake, next);
+        }
+        for former in self.former.iter_mut().filter(|former| former.sending(saves) == Sending::Closes) {
+            wake = sooner(wake, former.send_closes(&mut self.tasks, &self.links, now));
         }
         let is_awaited = |issue: &IssueEvent| self.all.values().any(|step| step.pipeline.awaits_escalation(&issue.key));
         for (name, ticket, batch) in calls {
@@ -316,7 +329,7 @@ impl Integrations {
                     is_awaited(issue)
                 }
             });
-            state.deliver_alerts(&mut self.tasks, ticket, batch);
+            state.deliver_alerts(&mut self.tasks, TaskResult::Alerts, ticket, batch);
         }
         wake
     }
@@ -342,13 +355,14 @@ impl Integrations {
                 return effects;
             }
         };
-        let known = self.all.get_mut(&name).filter(|state| settings >= state.first_settings);
+        let known = self.all.get_mut(&name).filter(|state| state.has_had(settings));
         match (known, output) {
             (None, output) if output.is_delivery() => {
-                if let Some(calls) = self.former_calls.get_mut(&name) {
-                    *calls -= 1;
+                if let Some(former) = self.former.iter_mut().find(|former| former.has_had(settings)) {
+                    // Its records are deleted.
+                    drop(former.finish(output, settings, self.stores.clock.now()));
                 }
-                self.former_calls.retain(|_, calls| *calls > 0);
+                self.former.retain(IntegrationState::is_busy);
             }
             (None, _) => {}
             (Some(_), TaskResult::Replay(Ok(replayed))) => self.replay(&name, replayed, latest, &mut effects),
@@ -373,7 +387,7 @@ impl Integrations {
         }
         let severity = |state| sink_issue::severity(state, self.all.values(), now);
         let severities: Vec<_> = self.all.values().map(severity).collect();
-        let check = |(state, severity)| sink_issue::check(state, severity, now, self.clock_offset);
+        let check = |(state, severity)| sink_issue::check(state, severity, self.has_commands, now, self.clock_offset);
         Effects::of_reports(self.all.values_mut().zip(severities).flat_map(check))
     }
 
@@ -460,13 +474,17 @@ impl Integrations {
 
     pub(super) fn status(&self) -> Vec<IntegrationStatus> {
         let now = self.stores.clock.now() + self.clock_offset;
-        self.all.values().map(|state| state.status(now).shifted(self.clock_offset)).collect()
+        let status = |state: &IntegrationState| {
+            let former = self.former.iter().find(|former| former.closing.is_some() && state.must_follow(former));
+            state.status(former, now).shifted(self.clock_offset)
+        };
+        self.all.values().map(status).collect()
     }
 
     /// Starts no more deliveries. Returns whether the running ones have ended.
     pub(super) fn pause(&mut self) -> bool {
-        self.all.values_mut().for_each(|state| state.gate.leave());
-        self.former_calls.is_empty() && self.all.values().all(|state| state.gate.in_flight() == 0)
+        self.all.values_mut().chain(&mut self.former).for_each(|state| state.gate.leave());
+        self.all.values().chain(&self.former).all(|state| state.gate.in_flight() == 0)
     }
 
     /// Returns whether they leave their deliveries to the next router.
@@ -489,7 +507,12 @@ impl Integrations {
 
     /// Returns whether all have delivered everything up to `end` of the bulk log, or leave the rest to the next router.
     pub(super) fn is_flushed(&self, end: Option<Position>, now: DateTime<Utc>) -> bool {
-        self.all.values().all(|state| state.is_flushed(end, now))
+        self.all.values().chain(self.closing_destinations()).all(|state| state.is_flushed(end, now))
+    }
+
+    /// Returns the former destinations that have closes to send.
+    fn closing_destinations(&self) -> impl Iterator<Item = &IntegrationState> {
+        self.former.iter().filter(|former| former.closing.is_some())
     }
 
     /// Returns what is left to deliver after a stop.
@@ -499,9 +522,20 @@ impl Integrations {
         is_cleared: impl Fn(&IssueKey) -> bool,
         now: DateTime<Utc>,
     ) -> Leftover {
+        let unclosed = self.closing_destinations().map(|former| {
+            format!(
+                "the former destination of the integration `{}` may still have open alerts",
+                former.integration.name()
+            )
+        });
         Leftover {
             integrations: self.all.values().filter_map(|state| state.leftover(end, now)).collect(),
-            reports: self.all.values().filter_map(|state| state.undelivered(end, &is_cleared, now)).collect(),
+            reports: self
+                .all
+                .values()
+                .filter_map(|state| state.undelivered(end, &is_cleared, now))
+                .chain(unclosed)
+                .collect(),
         }
     }
 
@@ -532,12 +566,10 @@ impl Integrations {
     }
 }
 
-/// Returns the integrations that may start calls.
-///
-/// Calls that started before a removal or a destination change must finish first.
+/// Returns the integrations that may start calls. Those of a former lane with the same destination must end first.
 fn callable<'a>(
     all: &'a mut BTreeMap<Name, IntegrationState>,
-    former_calls: &BTreeMap<Name, usize>,
-) -> impl Iterator<Item = (&'a Name, &'a mut IntegrationState)> {
-    all.iter_mut().filter(|(name, _)| !former_calls.contains_key(*name))
+    former: &[IntegrationState],
+) -> impl Iterator<Item = &'a mut IntegrationState> {
+    all.values_mut().filter(|state| !former.iter().any(|former| state.must_follow(former)))
 }

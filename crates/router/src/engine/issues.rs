@@ -34,7 +34,8 @@ use tidegate_event::internal::{
     Audience, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved, with_saved,
 };
 use tidegate_event::{
-    ClusterChange, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource, Sample, Signal,
+    ClusterChange, ControlPlaneEvent, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource,
+    Sample, Signal,
 };
 use tidegate_store::{Change, StateStore};
 
@@ -571,6 +572,12 @@ impl Issues {
     /// Returns the change that saves the configured and the retired resources.
     fn save_catalog(&mut self) -> Change {
         self.catalog.retired = self.retired();
+        let Catalog { retired, failure_reporters, .. } = &mut self.catalog;
+        failure_reporters.retain(|(failed, _)| {
+            retired
+                .iter()
+                .any(|(resource, why)| resource == failed && why == ControlPlaneEvent::INSTANCES_PROVISION_FAILED)
+        });
         self.catalog.put(Catalog::KEY)
     }
 }

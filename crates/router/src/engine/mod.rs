@@ -40,7 +40,6 @@ use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
 use self::history::History;
-pub(crate) use self::integrations::Closing;
 use self::integrations::{Finished, Integrations};
 use self::issue_counts::IssueCounts;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
@@ -100,6 +99,7 @@ impl Engine {
         self.listeners.shut_down().await;
         self.storage.shut_down().await;
         self.sources.shut_down().await;
+        tracing::debug!("the router has stopped");
         match ended {
             Some(Ok(leftover)) => Ok(leftover),
             Some(Err(error)) if !self.lease.is_lost() => Err(error),
@@ -116,7 +116,7 @@ impl Engine {
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
-            let wake = self.act();
+            let wake = self.act_and_remove().await;
             let has_room = self.storage.has_room();
             tokio::select! {
                 biased;
@@ -137,6 +137,7 @@ impl Engine {
                 self.finish(finished);
             }
         }
+        tracing::debug!("the router is stopping");
         self.listeners.abort();
         self.sources.shut_down().await;
         channels.inbox.close();
@@ -168,7 +169,7 @@ impl Engine {
         self.integrations.begin_stop();
         let mut delivered_at = None;
         loop {
-            let wake = self.act();
+            let wake = self.act_and_remove().await;
             let now = self.clocks.steady.now();
             end = end.map(|end| end.max(self.storage.written_to()));
             if now >= deadline || self.integrations.is_flushed(end, now) {
@@ -247,11 +248,20 @@ impl Engine {
         self.apply(effects);
     }
 
+    /// Like [`act`](Self::act), and removes the integrations whose alerts are closed.
+    async fn act_and_remove(&mut self) -> Instant {
+        loop {
+            let wake = self.act();
+            let Some(name) = self.integrations.removable() else { return wake };
+            Box::pin(self.finish_removal(&name)).await;
+        }
+    }
+
     /// Starts all writes and deliveries that are possible now. Returns when something else is due.
     fn act(&mut self) -> Instant {
         self.cover_listed_streams();
         // Before the write, so that its results are saved with the issues that have caused them.
-        let next_run = self.decide();
+        let next_run = sooner(self.advance_closings(), self.decide());
         self.storage.write(|number, changes| {
             self.integrations.take_changes(number, changes);
             // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
@@ -270,6 +280,15 @@ impl Engine {
             self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clocks.steady.now());
         self.apply(effects);
         next_run
+    }
+
+    /// Continues the removals that close alerts first. Returns when to do so again.
+    fn advance_closings(&mut self) -> Option<DateTime<Utc>> {
+        let (ledger, now) = (self.issues.ledger(), self.clocks.steady.now());
+        let (effects, wake) =
+            self.integrations.advance_closings(ledger, self.storage.saves().next, self.storage.line_counts(), now);
+        self.apply(effects);
+        wake
     }
 
     /// Starts the calls of the sinks. Returns when more is due.

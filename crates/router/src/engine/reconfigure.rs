@@ -5,6 +5,8 @@ use tidegate_event::{Name, Resource};
 use tokio::sync::mpsc;
 
 use super::additions::Added;
+use super::integrations::FormerAlerts;
+use super::storage::Reply;
 use super::{Engine, SourceState, integrations};
 use crate::intake_queue::Input;
 use crate::{Integration, RouterError, RouterErrorKind};
@@ -17,22 +19,39 @@ impl Engine {
         let missed = self.additions.missed_by(integration.name(), self.issues.latest().notifications);
         self.integrations.offer_missed(integration.name(), &missed);
         self.record_integration(&integration);
+        tracing::debug!(integration = %integration.name(), "added the integration");
         Ok(())
     }
 
-    pub(super) async fn replace_integration(&mut self, integration: Integration) -> Result<(), RouterError> {
+    pub(super) async fn replace_integration(
+        &mut self,
+        integration: Integration,
+        former: &mut FormerAlerts,
+    ) -> Result<(), RouterError> {
         let save = self.next_save(integration.name());
-        let effects = Box::pin(self.integrations.replace(integration.clone(), save, self.issues.latest())).await?;
+        let effects =
+            Box::pin(self.integrations.replace(integration.clone(), save, former, self.issues.latest())).await?;
         self.apply(effects);
         self.record_integration(&integration);
+        tracing::debug!(integration = %integration.name(), "replaced the integration");
         Ok(())
+    }
+
+    /// Replaces an integration. If it has a former destination, the reply follows the closes there.
+    pub(super) async fn close_and_replace(&mut self, integration: Integration, reply: Reply) {
+        let mut former = FormerAlerts::Close(Some(reply));
+        let result = self.replace_integration(integration, &mut former).await;
+        self.follow_changes();
+        if let FormerAlerts::Close(Some(reply)) = former {
+            drop(reply.send(result));
+        }
     }
 
     /// Adds or replaces integrations, up to the first failure. The error has the number of those before it.
     pub(super) async fn configure(&mut self, integrations: Vec<Integration>) -> Result<(), (usize, RouterError)> {
         for (index, integration) in integrations.into_iter().enumerate() {
             let result = if self.integrations.contains(integration.name()) {
-                self.replace_integration(integration).await
+                self.replace_integration(integration, &mut FormerAlerts::Keep).await
             } else {
                 self.add_integration(integration).await
             };
@@ -48,7 +67,7 @@ impl Engine {
 
     pub(super) async fn remove_integration(&mut self, name: &Name) -> Result<(), RouterError> {
         let received = self.integrations.received_by(name, self.issues.ledger());
-        let mut effects = self.integrations.remove(name).await?;
+        let mut effects = self.integrations.remove(name, &self.next_save(name)).await?;
         effects.changes.extend(
             received.iter().filter_map(|issue| self.history.record_delivery(issue, name, self.issues.ledger())),
         );
@@ -57,7 +76,48 @@ impl Engine {
         let cause = "The integration is not configured any more.";
         self.step(|engine| engine.issues.close_own(integrations::issue_key(name), cause));
         self.issues.set_tenant(name, None);
+        tracing::debug!(integration = %name, "removed the integration");
         Ok(())
+    }
+
+    /// Starts a removal that closes the alerts first. The reply follows its end.
+    pub(super) async fn close_and_remove(&mut self, name: &Name, reply: Reply, inbox: &mut mpsc::Receiver<Input>) {
+        if !self.integrations.contains(name) {
+            let result = self.remove_absent(name).await;
+            self.follow_changes();
+            return drop(reply.send(result));
+        }
+        if self.storage.has_room() {
+            self.take_queued(inbox);
+        }
+        self.storage.flush();
+        self.integrations.begin_removal(name, reply, self.storage.line_counts());
+        tracing::debug!(integration = %name, "closing the alerts of the integration before its removal");
+    }
+
+    /// Deletes the state of an integration that has not returned after a restart. Without its sink, no alert can be closed.
+    async fn remove_absent(&mut self, name: &Name) -> Result<(), RouterError> {
+        if !self.integrations.has_absent_alerts(name) {
+            return self.remove_integration(name).await;
+        }
+        let effects = self.integrations.delete_letters(name, &self.next_save(name)).await?;
+        self.apply(effects);
+        let context = format!("`{name}` was not added after the restart; add it to close its alerts, or remove it");
+        Err(RouterError::new(RouterErrorKind::AlertsOpen, context))
+    }
+
+    /// Removes an integration whose alerts are closed.
+    pub(super) async fn finish_removal(&mut self, name: &Name) {
+        match self.remove_integration(name).await {
+            Ok(()) => self.follow_changes(),
+            Err(error) => self.integrations.fail_removal(name, error),
+        }
+    }
+
+    /// Passes a change of the integrations or sources to the listeners and the sources.
+    pub(super) fn follow_changes(&mut self) {
+        self.update_listeners();
+        self.update_demand();
     }
 
     pub(super) fn add_source(&mut self, source: SourceState) -> Result<(), RouterError> {
@@ -69,6 +129,7 @@ impl Engine {
             tracing::warn!(source = %source.name, %resource, "the resource is retired, so it is not monitored until it is restored");
         }
         self.storage.add(self.additions.add(Added::Source(&source.name), false));
+        tracing::debug!(source = %source.name, "added the source");
         self.swap_source(None, Some(source));
         Ok(())
     }
@@ -97,6 +158,7 @@ impl Engine {
         if let Some(former) = former.filter(|_| is_removed) {
             self.forget_failed_provisioning(&former.resources);
         }
+        tracing::debug!(source = %name, "{} the source", if is_removed { "removed" } else { "replaced" });
         Ok(())
     }
 
@@ -114,7 +176,7 @@ impl Engine {
         self.history.remove(&dropped, &named);
         self.step(|engine| engine.issues.change_resources(&dropped, named));
         self.issues.forget(&dropped);
-        self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+        self.step(|engine| engine.sources.update_resting(&engine.issues));
         self.sources.start(self.issues.demand());
     }
 
@@ -132,8 +194,7 @@ impl Engine {
             let dropped = self.issues.dropped_resources(&self.sources.resources());
             self.close_orphans();
             self.issues.forget(&dropped);
-            self.update_listeners();
-            self.update_demand();
+            self.follow_changes();
         }
     }
 }

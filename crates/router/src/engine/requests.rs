@@ -8,8 +8,7 @@ use tidegate_event::{IssueEvent, Name};
 use tokio::sync::mpsc;
 
 use super::Engine;
-use super::effects::Effects;
-use super::integrations::NextSave;
+use super::integrations::{FormerAlerts, NextSave};
 use super::issues::{AcknowledgementChange, Episodes};
 use super::storage::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use crate::handle::{Command, EpisodeMute, MuteChange, Request};
@@ -25,14 +24,12 @@ impl Engine {
         match request {
             Request::Change(command, reply) => {
                 let result = self.execute(command, inbox).await;
-                self.update_listeners();
-                self.update_demand();
+                self.follow_changes();
                 drop(reply.send(result));
             }
             Request::Configure(integrations, reply) => {
                 let result = Box::pin(self.configure(integrations)).await;
-                self.update_listeners();
-                self.update_demand();
+                self.follow_changes();
                 drop(reply.send(result));
             }
             Request::Mute(change, reply) => self.request(reply, |engine| engine.change_mute(change)),
@@ -73,16 +70,9 @@ impl Engine {
                 self.step(|engine| engine.issues.take_findings());
             }
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
-            Request::CloseAlerts { integration, retries_now, reply } => {
-                let mut effects = Effects::default();
-                drop(reply.send(self.integrations.close_alerts(
-                    &integration,
-                    retries_now,
-                    self.issues.ledger(),
-                    &mut effects,
-                )));
-                self.apply(effects);
-            }
+            Request::CloseAndRemove(name, reply) => Box::pin(self.close_and_remove(&name, reply, inbox)).await,
+            Request::CloseAndReplace(integration, reply) => Box::pin(self.close_and_replace(*integration, reply)).await,
+            Request::RetryDeadLetters(name, reply) => drop(reply.send(Box::pin(self.retry_dead_letters(&name)).await)),
             Request::DeleteCluster(name, reply) => {
                 let deleted = self.delete_cluster(&name, inbox).await;
                 self.request(reply, |_| deleted.map(|()| Requested::Close));
@@ -100,7 +90,9 @@ impl Engine {
     async fn execute(&mut self, command: Command, inbox: &mut mpsc::Receiver<Input>) -> Result<(), RouterError> {
         let effects = match command {
             Command::Add(integration) => return self.add_integration(*integration).await,
-            Command::Replace(integration) => return self.replace_integration(*integration).await,
+            Command::Replace(integration) => {
+                return self.replace_integration(*integration, &mut FormerAlerts::Keep).await;
+            }
             Command::Remove(name) => return self.remove_integration(&name).await,
             Command::AddSource(source) => return self.add_source(*source),
             Command::ReplaceSource(source) => return self.end_source(&source.name.clone(), Some(*source), inbox).await,
@@ -123,8 +115,15 @@ impl Engine {
         Ok(())
     }
 
+    async fn retry_dead_letters(&mut self, name: &Name) -> Result<usize, RouterError> {
+        let (effects, count) =
+            self.integrations.retry_letters(name, self.next_save(name), self.issues.latest()).await?;
+        self.apply(effects);
+        Ok(count)
+    }
+
     pub(super) fn next_save(&self, integration: &Name) -> NextSave {
-        NextSave { number: self.storage.saves().next, is_changing: self.storage.is_changing(integration) }
+        NextSave { number: self.storage.saves().next, unsaved: self.storage.unsaved_changes(integration) }
     }
 
     /// Makes a change, and replies once it is saved. A repeated request waits too, because the first one may not be saved yet.

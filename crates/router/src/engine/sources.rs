@@ -11,7 +11,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::SavedEvents;
 use tidegate_detect::internal::MissingData;
-use tidegate_detect::{Condition, IssueDetails, Ledger};
+use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity};
 use tidegate_source::{Source, SourceError};
 use tidegate_store::{Change, EventBatch, Mark, StoreError};
@@ -21,6 +21,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use self::position::Position;
 use super::effects::Effects;
 use super::error_text::source_error_text;
+use super::issues::Issues;
 use super::storage::Lines;
 use crate::SOURCE_UNAVAILABLE;
 use crate::demand::Demand;
@@ -310,12 +311,12 @@ impl Sources {
     }
 
     /// Opens and closes polled sources when their resources are restored or retired.
-    pub(super) fn update_resting(&mut self, ledger: &Ledger) -> Effects {
+    pub(super) fn update_resting(&mut self, issues: &Issues) -> Effects {
         let mut effects = Effects::default();
         for source in self.all.values_mut() {
             let rests = source.is_polled
                 && !source.resources.is_empty()
-                && source.resources.iter().all(|resource| ledger.is_retired(resource));
+                && source.resources.iter().all(|resource| issues.pauses(&source.name, resource));
             let has_changed = source.resting.send_if_modified(|resting| std::mem::replace(resting, rests) != rests);
             if has_changed && rests {
                 tracing::info!(source = %source.name, "the source is closed, because all its resources are retired");

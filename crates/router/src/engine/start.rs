@@ -12,8 +12,7 @@ use super::additions::Additions;
 use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::history::History;
-use super::integrations::Integrations;
-use super::integrations::NextSave;
+use super::integrations::{FormerAlerts, Integrations, NextSave};
 use super::issue_counts::IssueCounts;
 use super::issues::Issues;
 use super::listeners::Listeners;
@@ -98,7 +97,8 @@ impl Engine {
             self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
             // A new destination need not wait for a save, because a restart reads it from the configuration again.
             let save = NextSave { number: 0, ..self.next_save(integration.name()) };
-            let effects = self.integrations.load(integration, events, save, self.issues.latest()).await;
+            let effects =
+                self.integrations.load(integration, events, save, &mut FormerAlerts::Keep, self.issues.latest()).await;
             self.apply(effects.map_err(|error| failed(context, error))?);
         }
         self.integrations.end_start();
@@ -123,7 +123,7 @@ impl Engine {
             self.close_orphans();
         }
         self.sources.restore_issues(|key| self.issues.has_own(key));
-        self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+        self.step(|engine| engine.sources.update_resting(&engine.issues));
         self.issues.show_open_issues(|_| true);
         self.issues
             .restore_progress(&self.sources.names().into_iter().chain(self.additions.awaited_sources()).collect());

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
-use tidegate_delivery::{Unsaved, end_of};
+use tidegate_delivery::{INTEGRATION_SPACES, Unsaved, end_of};
 use tidegate_event::Name;
 use tidegate_source::Ack;
 use tidegate_store::{Change, Mark, Position};
@@ -66,6 +66,9 @@ pub(super) struct Storage {
     checked_at: DateTime<Utc>,
     /// The end of the bulk log after the last write.
     written_to: Position,
+    /// The numbers of logs and metrics that it has taken and written since the start.
+    taken_lines: u64,
+    written_lines: u64,
     /// The events before it were deleted from the bulk log.
     deleted_before: Position,
     deletions: JoinSet<()>,
@@ -82,6 +85,17 @@ pub(super) struct Saves {
     pub(super) next: u64,
     /// The events that are sent without their save.
     pub(super) unsaved: Unsaved,
+}
+
+/// The progress of the bulk log since the start.
+#[derive(Clone, Copy)]
+pub(super) struct LineCounts {
+    /// The number of logs and metrics that were passed to the storage.
+    pub(super) taken: u64,
+    /// The number of those that are durable.
+    pub(super) written: u64,
+    /// The end of the bulk log after them.
+    pub(super) end: Position,
 }
 
 /// The end of a write.
@@ -123,6 +137,8 @@ impl Storage {
             well_since: None,
             checked_at: DateTime::UNIX_EPOCH,
             written_to: Position::START,
+            taken_lines: 0,
+            written_lines: 0,
             deleted_before: Position::START,
             deletions: JoinSet::new(),
         }
@@ -164,10 +180,11 @@ impl Storage {
         }
     }
 
-    /// Returns whether changes of the records of an integration are not saved yet.
-    pub(super) fn is_changing(&self, integration: &str) -> bool {
+    /// Returns the changes of the records of an integration that are not saved yet, the oldest first.
+    pub(super) fn unsaved_changes(&self, integration: &str) -> Vec<Change> {
         let prefix = format!("{integration}/");
-        self.state.unsaved().any(|changes| changes.concern(&prefix))
+        let is_own = |change: &&Change| change.key.starts_with(&prefix) && INTEGRATION_SPACES.contains(&change.space);
+        self.state.unsaved().flat_map(Changes::iter).filter(is_own).cloned().collect()
     }
 
     /// Returns whether there is memory for more changes of issues. Otherwise all sources wait until some are saved.
@@ -184,6 +201,10 @@ impl Storage {
         self.written_to
     }
 
+    pub(super) fn line_counts(&self) -> LineCounts {
+        LineCounts { taken: self.taken_lines, written: self.written_lines, end: self.written_to }
+    }
+
     pub(super) fn has_unwritten_lines(&self) -> bool {
         !self.bulk.is_done() || self.state.unsaved().flat_map(Changes::all_lines).any(|lines| lines.due().is_some())
     }
@@ -191,6 +212,7 @@ impl Storage {
     /// Writes the lines of an input and completes its confirmations, once its changes and all earlier ones are durable.
     pub(super) fn add_lines(&mut self, mut lines: Lines) {
         lines.finish();
+        self.taken_lines += lines.count();
         let is_for_logs = lines.acks.iter().chain(lines.paced.iter().map(|paced| &paced.ack)).any(Ack::is_for_logs);
         match self.state.last() {
             Some(changes) if is_for_logs => changes.log_lines.absorb(lines),
@@ -278,6 +300,7 @@ impl Storage {
                 let (mut lines, end) = self.bulk.settle(result).unwrap_or_default();
                 let marks = std::mem::take(&mut lines.marks);
                 self.written_to = self.written_to.max(end);
+                self.written_lines += lines.count();
                 self.complete(lines, end);
                 Settled::Appended(marks)
             }

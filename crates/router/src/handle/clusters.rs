@@ -16,6 +16,8 @@ impl Handle {
     ///
     /// After a restart, add it again: it [continues](Self::finish_restore) at its cursor, with its open issues.
     ///
+    /// It is paused while all `resources` are retired, unless it has itself reported that their cluster failed to provision.
+    ///
     /// # Errors
     /// When the name is invalid or in use.
     pub async fn add_source(

@@ -1,15 +1,9 @@
 //! The calls that add, replace and remove integrations, and send events again.
 
-use std::time::Duration;
-
 use tidegate_event::Name;
-use tokio::time::Instant;
 
-use super::{Command, Handle, POLL, Request};
-use crate::{Integration, RouterError, RouterErrorKind};
-
-/// How long a removal waits for the next accepted close. It outlasts a rate limit of one minute.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(90);
+use super::{Command, Handle, Request};
+use crate::{Integration, RouterError};
 
 /// # Change integrations
 impl Handle {
@@ -19,13 +13,15 @@ impl Handle {
     ///
     /// # Errors
     /// When the name is invalid or in use, when a removed integration with this name still finishes its deliveries
-    /// ([`RouterErrorKind::Busy`]), or when the stores cannot be read.
+    /// ([`Busy`](crate::RouterErrorKind::Busy)), or when the stores cannot be read.
     pub async fn add(&self, integration: Integration) -> Result<(), RouterError> {
         self.change(Command::Add(Box::new(integration))).await
     }
 
     /// Replaces the integration with the same name. If the destination is the same, it continues at its position, with
-    /// its receipts. A new destination receives the open issues and the events that wait; nothing changes in the old one.
+    /// its receipts. A new destination receives the open issues and the events that wait; nothing changes in the old one,
+    /// and its running calls delay nothing.
+    ///
     /// Open alerts follow the new routes. Another destination or key receives no text from outside the new clusters and routes.
     ///
     /// # Errors
@@ -43,43 +39,56 @@ impl Handle {
         self.ask(|reply| Request::Configure(integrations, reply)).await.map_err(|error| (0, error))?
     }
 
-    /// Removes an integration and its stored state, including its dead letters. Nothing changes in its destination; see
-    /// [`close_and_remove`](Self::close_and_remove).
+    /// Like [`replace`](Self::replace), and closes the alerts in the former destination. With the same destination and key, it
+    /// closes nothing.
+    ///
+    /// A new destination does not wait for the closes. If only the key is new, they end before anything opens, because both
+    /// keys can name the same alert. The router finishes the call if you drop it.
     ///
     /// # Errors
-    /// When there is no such integration.
+    /// Those of `replace`. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the former service refuses the credentials,
+    /// rejects a close, or accepts none for 90 s. The integration is replaced all the same, and sends no further closes there.
+    pub async fn close_and_replace(&self, integration: Integration) -> Result<(), RouterError> {
+        self.ask(|reply| Request::CloseAndReplace(Box::new(integration), reply)).await?
+    }
+
+    /// Removes an integration and its stored state, including its queue and its dead letters. It need not have returned after a
+    /// restart. Nothing changes in its destination; see [`close_and_remove`](Self::close_and_remove).
+    ///
+    /// # Errors
+    /// When there is no such integration and nothing is stored for it.
     pub async fn remove(&self, name: impl Into<Name> + Send) -> Result<(), RouterError> {
         self.change(Command::Remove(name.into())).await
     }
 
     /// Closes the alerts of an integration in its service, then [removes](Self::remove) it. The issues stay open for others.
     ///
-    /// The closes have the same rate limit and retries as other deliveries.
+    /// It first delivers the notifications, logs and metrics that wait, for up to 30 s and while the service accepts them. A
+    /// warning has the number of those that it drops. The closes have the same rate limit and retries as other deliveries.
+    ///
+    /// From this call on, the integration opens no alerts, and its status is [`Failing`](crate::Health::Failing). The router
+    /// finishes the call if you drop it, unless a later `replace` keeps the integration.
     ///
     /// # Errors
-    /// When there is no such integration, or a store fails. [`RouterErrorKind::AlertsOpen`] when the service refuses the
+    /// Those of `remove`, or when a store fails. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the service refuses the
     /// credentials, rejects a close, or accepts none for 90 s. The integration then only retries its closes: call this again,
     /// or `remove` it. If you keep it, a `replace` or a restart opens its alerts again.
+    ///
+    /// An integration that has not returned after a restart cannot close its alerts. If it has any, the call deletes only its dead
+    /// letters, and fails with `AlertsOpen`.
     pub async fn close_and_remove(&self, name: impl Into<Name> + Send) -> Result<(), RouterError> {
-        let name = name.into();
-        let (mut open_alerts, mut progress_at) = (None, Instant::now());
-        loop {
-            let retries_now = open_alerts.is_none();
-            let closing =
-                self.ask(|reply| Request::CloseAlerts { integration: name.clone(), retries_now, reply }).await??;
-            if closing.open_alerts == Some(0) {
-                return self.remove(name).await;
-            }
-            if closing.open_alerts != open_alerts {
-                (open_alerts, progress_at) = (closing.open_alerts, Instant::now());
-            }
-            if closing.is_refused || progress_at.elapsed() >= CLOSE_TIMEOUT {
-                let reason = closing.last_error.as_deref().unwrap_or("the service does not respond");
-                let context = format!("cannot close the alerts of `{name}` ({reason})");
-                return Err(RouterError::new(RouterErrorKind::AlertsOpen, context));
-            }
-            tokio::time::sleep(POLL).await;
-        }
+        self.ask(|reply| Request::CloseAndRemove(name.into(), reply)).await?
+    }
+
+    /// Retries all dead letters of an integration, and returns their number. It does not wait for the deliveries.
+    ///
+    /// Accepted letters are deleted, and rejected ones stay with the new reason. To retry only some of them, use
+    /// [`Records::redeliver`](crate::Records::redeliver).
+    ///
+    /// # Errors
+    /// When there is no such integration, or its dead letters cannot be read.
+    pub async fn retry_dead_letters(&self, name: impl Into<Name> + Send) -> Result<usize, RouterError> {
+        self.ask(|reply| Request::RetryDeadLetters(name.into(), reply)).await?
     }
 
     /// Sends all open issues to an integration as new deliveries, even if it has received them before.

@@ -162,3 +162,83 @@ async fn a_dead_letter_is_deleted_after_a_retry_that_a_crash_interrupted() {
     assert_eq!(accepted(&sink), ["n 0"]);
     assert_eq!(letters(&records).await, []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_the_letters_that_stay_undelivered_are_reported_at_the_stop() {
+    let reject_line = Response::RejectIf(|event| summary(event) == "a line");
+    for (response, is_single_call, is_ok) in
+        [(Response::Accept, true, true), (Response::Accept, false, true), (reject_line, true, false)]
+    {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router().with_integration(Integration::new(
+            "ops",
+            sink.clone(),
+            Subscription::new(EventKind::ALL),
+        )))
+        .await;
+        sink.always(Response::Reject);
+        router.handle.publish([world.notification("n", 0), world.line("a line")]).await.expect("saved");
+        pass_others(&world, &router, &sink).await;
+        sink.always(response);
+        let records = router.handle.records().expect("the router runs");
+        if is_single_call {
+            assert_eq!(router.handle.retry_dead_letters("ops").await.expect("it exists"), 2);
+        } else {
+            records.redeliver(&letters(&records).await, &mut Random::seeded(5)).await.expect("saved");
+            router.handle.redeliver("ops").await.expect("it exists");
+        }
+        router.publish(world.line("other")).await;
+        wait(60).await;
+        let status = router.handle.snapshot().await.expect("the router runs").integrations.remove(0);
+        assert_eq!((status.dead_letters, status.rejected >= 2), (usize::from(!is_ok), true));
+        assert_eq!(router.leftover().await.into_result().is_ok(), is_ok);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retry_does_not_bring_back_a_letter_whose_deletion_is_not_saved() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &sink))).await;
+    sink.always(Response::Reject);
+    router.publish(world.notification("n", 0)).await;
+    pass_others(&world, &router, &sink).await;
+    sink.always(Response::Accept);
+    assert_eq!(router.handle.retry_dead_letters("ops").await.expect("it exists"), 1);
+    crate::world::settle().await;
+    assert_eq!(router.handle.retry_dead_letters("ops").await.expect("it exists"), 0);
+    assert_eq!(accepted(&sink), ["n 0"]);
+    assert_eq!(router.handle.retry_dead_letters("none").await.expect_err("unknown").kind(), RouterErrorKind::NotFound);
+
+    router.handle.replace(integration("ops", &MockSink::new("elsewhere"))).await.expect("it exists");
+    assert_eq!(router.handle.snapshot().await.expect("the router runs").integrations[0].rejected, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removal_deletes_the_letters_of_an_integration_that_has_not_returned() {
+    for (closes, has_alert) in [(false, false), (false, true), (true, false), (true, true)] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router()).await;
+        router.handle.add(integration("ops", &sink)).await.expect("new");
+        router.publish(world.level("a", if has_alert { 0.9 } else { 0.1 })).await;
+        wait(1).await;
+        sink.always(Response::Reject);
+        router.publish(world.notification("n", 0)).await;
+        pass_others(&world, &router, &sink).await;
+        router.stop().await;
+        assert_eq!(world.records(Space::DeadLetter).len(), 1);
+
+        let router = run(world.router()).await;
+        let remove = async |name: &'static str| {
+            let result =
+                if closes { router.handle.close_and_remove(name).await } else { router.handle.remove(name).await };
+            result.err().map(|error| error.kind())
+        };
+        assert_eq!(remove("ops/issue").await, Some(RouterErrorKind::NotFound));
+        let stays = (closes && has_alert).then_some(RouterErrorKind::AlertsOpen);
+        assert_eq!(remove("ops").await, stays);
+        assert_eq!(remove("ops").await, stays.or(Some(RouterErrorKind::NotFound)));
+        wait(1).await;
+        assert_eq!(world.records(Space::DeadLetter), [""; 0]);
+        assert_eq!(world.records(Space::Lane).is_empty(), stays.is_none());
+    }
+}

@@ -1,13 +1,15 @@
 //! Sources, labels and scopes that change while the router runs, or across a restart.
 
+use std::collections::BTreeSet;
+
 use tidegate_base::Secret;
-use tidegate_event::{Event, Labels, Notification, Resource};
+use tidegate_event::{ControlPlaneEvent, Event, Labels, Notification, Resource};
 use tidegate_router::{Integration, Route, RouteSettings, RouterErrorKind, Selector, Subscription};
 use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, issues_and_notifications, resource, run, skip, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
 fn orders() -> Resource {
     Resource::new().with_cluster("orders")
@@ -139,6 +141,7 @@ async fn delivery_failure_reaches_only_its_tenant_and_the_operator() {
     let scope = |tenant| issues_and_notifications().with_tenant_scope(tenant);
     let builder = world
         .router()
+        .with_agent_commands()
         .with_integration(Integration::new("chat", chat, scope("acme").with_clusters(["orders"])))
         .with_integration(Integration::new("pager", pager.clone(), scope("acme")))
         .with_integration(Integration::new("other", other.clone(), scope("bolt")))
@@ -225,4 +228,45 @@ async fn renamed_integration_with_the_same_key_closes_old_alerts_unless_it_is_an
         }
         assert_eq!(pager.accepted().len(), expected, "{clusters:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_provisioning_pauses_all_sources_but_its_reporter() {
+    let (world, jobs, metrics) = (World::new(), Feed::new("jobs"), Feed::new("metrics"));
+    let signals = |event: ControlPlaneEvent, job: &str| event.signals(event.notification(job, "orders", world.now()));
+    let paused = async |router: &Running| {
+        let sources = router.handle.snapshot().await.expect("the router runs").sources;
+        sources
+            .into_iter()
+            .filter(|source| source.resting)
+            .map(|source| source.name.to_string())
+            .collect::<BTreeSet<_>>()
+    };
+    let start = async || {
+        let router = run(world.router()).await;
+        for feed in [&jobs, &metrics] {
+            router.handle.add_source(feed.clone(), [orders()]).await.expect("new");
+        }
+        router
+    };
+    let only_metrics = BTreeSet::from(["metrics".to_owned()]);
+    let router = start().await;
+    jobs.publish_all(signals(ControlPlaneEvent::InstancesProvisionFailed, "1"), "1").await.expect("saved");
+    assert_eq!(paused(&router).await, only_metrics);
+    router.crash().await;
+
+    let router = start().await;
+    assert_eq!(paused(&router).await, only_metrics, "after a restart");
+    router.handle.replace_source(jobs.clone(), [orders()]).await.expect("it exists");
+    router.handle.publish(signals(ControlPlaneEvent::InstancesProvisionFailed, "2")).await.expect("saved");
+    assert_eq!(paused(&router).await, only_metrics, "after a replacement, and a second report");
+    jobs.publish_all(signals(ControlPlaneEvent::ClusterAvailable, "3"), "3").await.expect("saved");
+    assert_eq!(paused(&router).await.len(), 0);
+
+    router.handle.publish(signals(ControlPlaneEvent::InstancesProvisionFailed, "4")).await.expect("saved");
+    assert_eq!(paused(&router).await.len(), 2, "the program has reported this failure");
+    router.handle.restore(orders()).await.expect("saved");
+    jobs.publish_all(signals(ControlPlaneEvent::InstancesProvisionFailed, "5"), "5").await.expect("saved");
+    router.handle.retire(orders(), "Shut down.").await.expect("saved");
+    assert_eq!(paused(&router).await.len(), 2, "it is retired for another reason");
 }

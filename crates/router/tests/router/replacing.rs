@@ -242,3 +242,32 @@ async fn new_settings_must_work_before_an_integration_counts_as_available() {
     wait(20).await;
     assert!(!router.open().await.contains(&unavailable));
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_the_same_destination_waits_for_the_calls_of_a_former_one() {
+    let (world, old, new, back) =
+        (World::new(), MockSink::new("ops"), MockSink::new("elsewhere"), MockSink::new("ops"));
+    old.always(Response::Late(Duration::from_secs(20)));
+    let router = run(world.router().with_integration(integration("ops", &old))).await;
+    router.publish(world.level("a", 0.9)).await;
+    settle().await;
+    router.handle.replace(integration("ops", &new)).await.expect("it exists");
+    wait(1).await;
+    assert_eq!(new.accepted(), ["level a open"]);
+    router.handle.remove("ops").await.expect("it exists");
+    assert_eq!(
+        router.handle.add(integration("ops", &new)).await.expect_err("a call runs").kind(),
+        RouterErrorKind::Busy
+    );
+    wait(20).await;
+
+    router.handle.add(integration("ops", &old)).await.expect("the call has ended");
+    settle().await;
+    for sink in [&new, &back] {
+        router.handle.replace(integration("ops", sink)).await.expect("it exists");
+    }
+    wait(19).await;
+    assert_eq!(back.calls().len(), 0);
+    wait(2).await;
+    assert_eq!(back.accepted(), ["level a open"]);
+}

@@ -1,4 +1,5 @@
 //! Tests on random schedules.
 
+mod control_plane;
 mod model;
 mod tenants;

@@ -43,7 +43,7 @@ impl Recipients {
     }
 
     fn into_router(self) -> RouterBuilder {
-        let router = Router::builder().with_mute_windows(self.windows).with_steady_issues(false);
+        let router = Router::builder().with_mute_windows(self.windows).with_steady_issues(false).with_agent_commands();
         let router = crate::run::threads::for_sinks().into_iter().fold(router, RouterBuilder::with_sink_runtime);
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         self.integrations.into_iter().fold(router, RouterBuilder::with_integration)

@@ -19,6 +19,12 @@ impl AlertLane {
         self.saved.as_ref().is_some_and(|saved| Handover { saved, integration }.continues())
     }
 
+    /// Returns whether a changed integration is known to have another secret address, such as a routing key.
+    #[doc(hidden)]
+    pub fn has_other_key(&self, integration: &Integration) -> bool {
+        self.saved.as_ref().is_some_and(|saved| Handover { saved, integration }.has_new_key())
+    }
+
     /// Passes the deliveries to an integration that continues the lane, and returns the change of its record. `events` must
     /// include the last event of each open issue and group.
     #[doc(hidden)]

@@ -9,18 +9,19 @@ use tidegate_event::{IssueEvent, IssueState};
 use super::{Delivered, Outbox, Progress, Waiting};
 use crate::lane::Subject;
 
-/// The salt that gives these closes distinct delivery IDs.
-const SALT: u64 = u64::MAX;
-
 impl Outbox {
     /// Returns an outbox with a close for each alert that the destination may have.
     pub(in crate::lane) fn closing<'a>(&self, open: impl Iterator<Item = &'a IssueEvent>, now: DateTime<Utc>) -> Self {
         let open: HashMap<_, _> = open.map(|issue| (issue.episode, issue)).collect();
         let mut closes = Self::new(self.integration.clone(), &self.profile, &self.policy);
+        closes.issue_ids = self.issue_ids;
         let alerts = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry));
         for alert in alerts.filter(|alert| alert.key().is_some() && !alert.is_unseen()) {
             let Some(last) = alert.outgoing().or(open.get(&alert.episode()).copied()) else { continue };
-            let close = Waiting::new(Arc::new(closed_by_hand(last, now + self.clock_offset).into()), SALT);
+            // An alert that has opened again since an earlier close needs another delivery ID.
+            let Delivered { attempts, earlier_attempts, .. } = *alert.delivered();
+            let salt = u64::MAX - u64::from(attempts.wrapping_add(earlier_attempts.unwrap_or(0)));
+            let close = Waiting::new(Arc::new(closed_by_hand(last, now + self.clock_offset).into()), salt);
             let delivered = Delivered { is_moving: false, ..alert.delivered().clone() };
             closes.restore_episode(Subject::Issue(last.key.clone()), last.episode, delivered, Some(close), now);
         }

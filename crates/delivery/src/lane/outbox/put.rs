@@ -144,7 +144,7 @@ impl Outbox {
         let subject = Subject::of(&letter.event)?;
         let salt = letter.asked?;
         let identity = Waiting::new(Arc::clone(&letter.event), salt).identity();
-        let delivery = self.ids.of(&identity);
+        let delivery = self.ids_of(&subject).of(&identity);
         if !self.again.take_on(delivery, letter.id) {
             return None;
         }

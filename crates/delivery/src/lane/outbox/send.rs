@@ -10,7 +10,7 @@ use tidegate_sink::Delivery;
 
 use super::entry::Entry;
 use super::queue::rank;
-use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting};
+use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting, drain};
 use crate::Subscription;
 use crate::lane::{Admission, Gate, Stamp, Ticket};
 
@@ -63,8 +63,10 @@ impl Outbox {
         let (lowest, mut is_critical) = (self.lowest_severity(), false);
         let mut deliveries = Vec::new();
         while deliveries.len() < most
-            && let Some(turn) =
-                self.queue.pop(now, lowest, |id| self.saving.allows(&self.entries[id], durable, unsaved))
+            && let Some(turn) = self.queue.pop(now, lowest, |id| {
+                let entry = &self.entries[id];
+                self.saving.allows(entry, durable, unsaved) && drain::allows(self.draining.as_ref(), id, entry)
+            })
         {
             is_critical |= turn.rank == rank(Severity::Critical);
             let entry = &self.entries[turn.entry];
@@ -122,6 +124,7 @@ impl Outbox {
     /// Makes the next event of an entry the one in flight.
     fn prepare(&mut self, id: usize, now: DateTime<Utc>) -> Option<Delivery> {
         self.count_new(id, now);
+        let ids = self.ids_of(&self.entries[id].subject);
         let entry = &mut self.entries[id];
         let purpose = entry.plan()?.purpose;
         let (note, address) = (entry.mute.clone(), entry.address);
@@ -140,7 +143,7 @@ impl Outbox {
         // A sink without edits repeats its request if in doubt, which rings.
         let is_certain = self.profile.has_separate_updates() && delivered.receipt.is_some() && !delivered.is_in_doubt;
         let delivery = Delivery {
-            id: self.ids.of(identity(&waiting, purpose, delivered)),
+            id: ids.of(identity(&waiting, purpose, delivered)),
             event: changed.map_or_else(|| Arc::clone(&waiting.event), |issue| Arc::new(issue.into())),
             prior: delivered.receipt.clone(),
             maybe_applied: delivered.is_seen && !is_certain,

@@ -1,17 +1,20 @@
-//! Adds, replaces and removes integrations, and lets them deliver events again.
+//! Adds and replaces integrations, and lets them deliver events again.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tidegate_delivery::{
     BatchLane, DeadLetter, Events, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind,
-    SavedLanes, deletions, is_group, store_error as failed,
+    SavedLanes, is_group, store_error as failed,
 };
 use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, Name};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
 
 use super::Integrations;
+use super::removal::FormerAlerts;
 use super::state::{IntegrationState, TaskResult};
 use crate::engine::effects::Effects;
 use crate::engine::issues::Latest;
@@ -20,11 +23,10 @@ use crate::engine::issues::Latest;
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The save that gets the records of a new integration.
-#[derive(Clone, Copy)]
 pub(in crate::engine) struct NextSave {
     pub(in crate::engine) number: u64,
-    /// Whether earlier changes of these records are not saved yet, such as the removal of an integration of this name.
-    pub(in crate::engine) is_changing: bool,
+    /// The earlier changes of these records that are not saved yet, such as the removal of an integration of this name.
+    pub(in crate::engine) unsaved: Vec<Change>,
 }
 
 impl Integrations {
@@ -40,22 +42,23 @@ impl Integrations {
             let context = format!("there is an integration `{name}` already; replace it");
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
         }
-        if self.former_calls.contains_key(name) {
+        if self.former.iter().any(|former| former.integration.name() == name) {
             let context = format!("the removed integration `{name}` still has running deliveries; add it later");
             return Err(RouterError::new(RouterErrorKind::Busy, context));
         }
-        self.add_new(integration, save, latest).await
+        self.add_new(integration, save, &mut FormerAlerts::Keep, latest).await
     }
 
     async fn add_new(
         &mut self,
         integration: Integration,
         save: NextSave,
+        former: &mut FormerAlerts,
         latest: Latest<'_>,
     ) -> Result<Effects, RouterError> {
         let name = integration.name().clone();
         let events = self.removed.events_for(&integration);
-        let added = in_time(self.load(integration, &events, save, latest)).await;
+        let added = in_time(self.load(integration, &events, save, former, latest)).await;
         added.map_err(|error| unchanged(&name, error))
     }
 
@@ -65,6 +68,7 @@ impl Integrations {
         integration: Integration,
         events: &Events,
         save: NextSave,
+        former: &mut FormerAlerts,
         latest: Latest<'_>,
     ) -> Result<Effects, StoreError> {
         let now = self.stores.clock.now();
@@ -73,17 +77,19 @@ impl Integrations {
         let name = integration.name().clone();
         let mut effects = Effects::default();
         let changes = &mut effects.changes;
-        let (saved, singles) = SavedLanes::load_for_pipeline(
-            state,
-            &integration,
-            events,
-            &mut self.removed,
-            save.is_changing,
-            now,
-            changes,
-        )
-        .await?;
+        let (saved, singles) = if self.all.contains_key(&name) {
+            SavedLanes::load_without_alerts(state, &integration, &self.removed, now, changes).await?
+        } else {
+            let (removed, is_changing) = (&mut self.removed, !save.unsaved.is_empty());
+            SavedLanes::load_for_pipeline(state, &integration, events, removed, is_changing, now, changes).await?
+        };
         let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
+        let is_deleted = save.unsaved.iter().rev().find_map(|change| alerts.is_deleted_by(change)) == Some(true);
+        if !is_known || is_deleted {
+            // With the time, because a program can have a fixed seed.
+            let salt = self.random.clone().below(u64::MAX) ^ now.timestamp_micros().unsigned_abs();
+            changes.extend(alerts.set_id_salt(salt));
+        }
         alerts.set_clock_offset(self.clock_offset);
         alerts.set_agent(self.agent.as_deref());
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, changes).await?;
@@ -100,7 +106,7 @@ impl Integrations {
         let limits = (gate, self.lease.clone());
         let integration = IntegrationState::new(integration, version, limits, alerts, pipeline, batch, retention);
         if let Some(before) = self.all.insert(name.clone(), integration) {
-            self.retire(before, &mut effects);
+            self.retire_destination(before, former, latest.ledger, &mut effects);
         }
         self.reconcile(&name, latest.ledger, &mut effects);
         self.offer_letters(&name, letters, latest, &mut effects);
@@ -120,6 +126,7 @@ impl Integrations {
         &mut self,
         integration: Integration,
         save: NextSave,
+        former: &mut FormerAlerts,
         latest: Latest<'_>,
     ) -> Result<Effects, RouterError> {
         integration.validate()?;
@@ -127,8 +134,9 @@ impl Integrations {
         let name = integration.name().clone();
         let before = self.find(&name)?;
         let integration = integration.or_destination(before.alerts.destination().clone());
-        if !before.alerts.continues_as(&integration) {
-            return self.add_new(integration, save, latest).await;
+        let closes_former_key = matches!(former, FormerAlerts::Close(_)) && before.alerts.has_other_key(&integration);
+        if closes_former_key || !before.alerts.continues_as(&integration) {
+            return self.add_new(integration, save, former, latest).await;
         }
         let mut effects = Effects::default();
         if before.batch.is_some()
@@ -142,7 +150,9 @@ impl Integrations {
             let (state, bulk) = (&*self.stores.state, self.stores.numbered_bulk());
             let batch = BatchLane::load(state, bulk, &integration, self.stores.clock.now(), &mut effects.changes);
             let batch = in_time(batch).await.map_err(|error| unchanged(&name, error))?;
-            self.find(&name)?.batch = batch;
+            let state = self.find(&name)?;
+            let former = std::mem::replace(&mut state.batch, batch);
+            state.earlier_rejections += former.as_ref().map_or(0, BatchLane::rejected);
         }
         let gate = self.new_gate(&integration);
         self.settings += 1;
@@ -156,18 +166,6 @@ impl Integrations {
             state.pipeline.configure(&state.integration, latest.ledger);
         }
         self.reconcile(&name, latest.ledger, &mut effects);
-        Ok(effects)
-    }
-
-    /// Removes an integration and its state. Its destination stays as it is.
-    pub(in crate::engine) async fn remove(&mut self, name: &Name) -> Result<Effects, RouterError> {
-        self.find(name)?;
-        let changes = in_time(deletions(&*self.stores.state, name)).await.map_err(|error| unchanged(name, error))?;
-        let mut effects = Effects::default();
-        if let Some(removed) = self.all.remove(name) {
-            self.retire(removed, &mut effects);
-        }
-        effects.changes.extend(changes);
         Ok(effects)
     }
 
@@ -200,12 +198,40 @@ impl Integrations {
         name: &Name,
         latest: Latest<'_>,
     ) -> Result<Effects, RouterError> {
-        self.find(name)?;
-        let records = in_time(self.stores.state.load(Space::DeadLetter, &format!("{name}/"))).await;
-        let records = records.map_err(|error| failed("cannot read the dead letters", error))?;
+        let records = self.read_letters(name).await?;
         let mut effects = Effects::default();
         self.offer_letters(name, DeadLetter::requested(&records), latest, &mut effects);
         Ok(effects)
+    }
+
+    /// Requests a retry of all dead letters of an integration, and starts it. Also returns their number.
+    pub(in crate::engine) async fn retry_letters(
+        &mut self,
+        name: &Name,
+        save: NextSave,
+        latest: Latest<'_>,
+    ) -> Result<(Effects, usize), RouterError> {
+        let mut records: BTreeMap<_, _> = self.read_letters(name).await?.into_iter().collect();
+        // Delivered letters must not come back.
+        for Change { key, value, .. } in save.unsaved.into_iter().filter(|change| change.space == Space::DeadLetter) {
+            match value {
+                Some(value) => records.insert(key, value),
+                None => records.remove(&key),
+            };
+        }
+        let mut letters: Vec<_> = records.iter().filter_map(|(key, bytes)| DeadLetter::read(key, bytes).ok()).collect();
+        letters.sort_by_key(|letter| letter.at);
+        let new = letters.iter_mut().filter(|letter| letter.asked.is_none());
+        let mut effects = Effects::of_changes(new.map(|letter| letter.request_retry(name, &mut self.random)));
+        let count = letters.len();
+        self.offer_letters(name, letters, latest, &mut effects);
+        Ok((effects, count))
+    }
+
+    async fn read_letters(&mut self, name: &Name) -> Result<Vec<(String, Bytes)>, RouterError> {
+        self.find(name)?;
+        let records = in_time(self.stores.state.load(Space::DeadLetter, &format!("{name}/"))).await;
+        records.map_err(|error| failed("cannot read the dead letters", error))
     }
 
     /// Starts the replay that was requested for an integration, if any.
@@ -249,18 +275,7 @@ impl Integrations {
     }
 
     pub(super) fn find(&mut self, name: &Name) -> Result<&mut IntegrationState, RouterError> {
-        let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no integration `{name}`"));
-        self.all.get_mut(name).ok_or_else(missing)
-    }
-
-    /// Deletes the deliveries of an integration that is removed or gets another destination. Its calls end by themselves.
-    fn retire(&mut self, mut before: IntegrationState, effects: &mut Effects) {
-        effects.add_pipeline(before.pipeline.close_groups(&mut self.random, self.stores.clock.now()));
-        effects.changes.extend(before.alerts.deletions());
-        let calls = before.gate.in_flight();
-        if calls > 0 {
-            *self.former_calls.entry(before.integration.name().clone()).or_default() += calls;
-        }
+        self.all.get_mut(name).ok_or_else(|| not_found(name))
     }
 
     /// Lets a new or changed integration receive the open issues that it does not have yet.
@@ -315,11 +330,15 @@ impl Integrations {
 }
 
 /// Waits for the stores, but not for long.
-async fn in_time<T>(work: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+pub(super) async fn in_time<T>(work: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
     let late = |_| Err(StoreError::new(StoreErrorKind::Io, "the store does not respond"));
     tokio::time::timeout(STORE_TIMEOUT, work).await.unwrap_or_else(late)
 }
 
-fn unchanged(name: &str, error: StoreError) -> RouterError {
+pub(super) fn not_found(name: &str) -> RouterError {
+    RouterError::new(RouterErrorKind::NotFound, format!("there is no integration `{name}`"))
+}
+
+pub(super) fn unchanged(name: &str, error: StoreError) -> RouterError {
     failed(format!("cannot read the state of the integration `{name}`; nothing was changed"), error)
 }

@@ -41,9 +41,16 @@ impl Drops {
         format!("Log lines or samples that were dropped before delivery: up to {:.0}.", self.count)
     }
 
-    pub(super) fn details(&self, name: &Name) -> IssueDetails {
-        let remedy = "Run `tidegate status` to see its errors and how far it is behind. If it does not catch up, check the speed \
-                      and the quota of its service, or send it less data. To bridge longer outages, raise `bulk_size`.";
+    pub(super) fn details(&self, name: &Name, has_commands: bool) -> IssueDetails {
+        let (status, size) = if has_commands {
+            ("Run `tidegate status`", "raise `bulk_size`")
+        } else {
+            ("Check its status", "store more logs and metrics")
+        };
+        let remedy = format!(
+            "{status} to see its errors and how far it is behind. If it does not catch up, check the speed and the quota of its \
+             service, or send it less data. To bridge longer outages, {size}."
+        );
         IssueDetails {
             severity: Severity::Error,
             summary: format!("Integration {name} fell behind, and may have dropped logs or metrics"),

@@ -63,10 +63,11 @@ pub(super) fn severity<'a>(
     [Severity::Error, Severity::Critical].into_iter().find(is_received).unwrap_or(Severity::Error)
 }
 
-/// Returns the findings about an integration, if anything has changed.
+/// Returns the findings about an integration, if anything has changed. `has_commands`: remedies can name a command.
 pub(super) fn check(
     state: &mut IntegrationState,
     severity: Severity,
+    has_commands: bool,
     now: DateTime<Utc>,
     clock_offset: TimeDelta,
 ) -> Vec<(IssueKey, Condition)> {
@@ -99,13 +100,13 @@ pub(super) fn check(
                     key.with_began_at(since + clock_offset)
                 }
             };
-            let details = unavailable(name, &health, state.gate.is_rejecting(), drops, clock_offset);
+            let details = unavailable(name, &health, state.gate.is_rejecting(), drops, has_commands, clock_offset);
             findings.push((key, Condition::Met(IssueDetails { severity, ..details })));
             findings
         }
         (Report::Dropping(drops), _) => {
             let key = if drops.is_ongoing { key } else { as_catching_up(key) };
-            vec![(key.with_began_at(drops.since + clock_offset), Condition::Met(drops.details(name)))]
+            vec![(key.with_began_at(drops.since + clock_offset), Condition::Met(drops.details(name, has_commands)))]
         }
         (_, Some(Report::Dropping(drops))) => vec![(key, drops.cleared(name))],
         _ if state.has_accepted => vec![(key, cleared("works again"))],
@@ -136,6 +137,7 @@ fn unavailable(
     health: &Health,
     is_rejecting: bool,
     drops: Option<Drops>,
+    has_commands: bool,
     clock_offset: TimeDelta,
 ) -> IssueDetails {
     let minute = |at: &DateTime<Utc>| (*at + clock_offset).format("%Y-%m-%d %H:%M UTC").to_string();
@@ -162,6 +164,6 @@ fn unavailable(
     cause.extend(drops.map(|drops| format!(" {}", drops.cause())));
     let summary = format!("Integration {name} does not deliver");
     // The name has only characters that are safe in a shell.
-    let remedy = format!("{remedy} To test it, run: `tidegate test {name}`");
+    let remedy = if has_commands { format!("{remedy} To test it, run: `tidegate test {name}`") } else { remedy };
     IssueDetails { severity: Severity::Error, summary, cause, remedy: remedy.into(), evidence: Vec::new() }
 }

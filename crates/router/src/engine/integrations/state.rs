@@ -4,18 +4,19 @@ use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_delivery::{
-    Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, Health, Integration, Next, READ_BYTES, Recipient,
-    RecipientState, Replayed, Retention, SeriesCount, Ticket, Unsaved,
+    Action, AlertLane, BatchLane, CallResult, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState,
+    Replayed, Retention, SeriesCount, Ticket, Unsaved,
 };
-use tidegate_event::{IssueKey, Name};
+use tidegate_event::Name;
 use tidegate_sink::{Delivery, Probe, SinkError};
 use tidegate_store::{BatchChunk, Change, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use super::call_sequence::{CallSequence, Sent};
+use super::closing::Closing;
 use super::links::Links;
 use super::results::Results;
 use super::sink_issue::SinkIssue;
@@ -24,7 +25,6 @@ use crate::engine::effects::Effects;
 use crate::engine::storage::{MAX_WAIT, Saves, Store, StoreFault};
 use crate::lease::LeaseWatch;
 use crate::sink_calls::SinkCaller;
-use crate::status::IntegrationStatus;
 
 type Tasks = JoinSet<Done>;
 /// When something is due.
@@ -76,9 +76,10 @@ pub(super) struct IntegrationState {
     /// The error of the last read.
     pub(super) read_fault: Option<StoreFault>,
     is_probing: bool,
-    /// Whether it sends only the `closes`, because it is about to be removed.
-    pub(super) is_suspended: bool,
-    pub(super) closes: Option<ClosingLane>,
+    /// Set while it opens no alerts, because it is about to be removed or is a former destination.
+    pub(super) closing: Option<Closing>,
+    /// The rejections in the lanes that it had before.
+    pub(super) earlier_rejections: u64,
     /// The number of the last save of the batch lane, while it is not durable.
     batch_saved_with: Option<u64>,
     /// The most batches in the next call sequence.
@@ -117,8 +118,8 @@ impl IntegrationState {
             reading: None,
             read_fault: None,
             is_probing: false,
-            is_suspended: false,
-            closes: None,
+            closing: None,
+            earlier_rejections: 0,
             batch_saved_with: None,
             sequence_length: 1,
             sent_batches: Vec::new(),
@@ -133,8 +134,7 @@ impl IntegrationState {
     /// Applies a changed configuration with the same destination. Running deliveries continue.
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
         self.settings = settings;
-        self.is_suspended = false;
-        self.closes = None;
+        self.closing.iter_mut().for_each(Closing::set_replaced);
         self.series = SeriesCount::default();
         self.has_accepted = false;
         self.alerts.configure(&integration);
@@ -153,9 +153,25 @@ impl IntegrationState {
             && self.batch.as_ref().is_none_or(|batch| batch.is_flushed() && !batch.has_unread_backlog())
     }
 
+    /// Returns whether a task with these settings belongs to it.
+    pub(super) fn has_had(&self, settings: u64) -> bool {
+        (self.first_settings..=self.settings).contains(&settings)
+    }
+
+    /// Returns whether it has running calls, or closes to send.
+    pub(super) fn is_busy(&self) -> bool {
+        self.gate.in_flight() > 0 || self.closing.is_some()
+    }
+
+    /// Returns whether its calls can overtake those of `former`, or be overtaken by them.
+    pub(super) fn must_follow(&self, former: &Self) -> bool {
+        former.integration.name() == self.integration.name() && former.alerts.destination() == self.alerts.destination()
+    }
+
     /// Returns the position up to which the bulk log was read; `None` if the integration is unavailable.
     pub(super) fn read_to(&self, now: DateTime<Utc>) -> Option<Position> {
         let is_available = match self.gate.health() {
+            _ if self.closing.is_some() => false,
             Health::Working => true,
             Health::Failing { since, .. } => (now - since).abs() < MAX_WAIT,
             Health::Paused { .. } | Health::Stopped { .. } => false,
@@ -174,11 +190,14 @@ impl IntegrationState {
         if self.gate.has_left() {
             return true;
         }
-        self.alerts.is_flushed(now) && !self.has_undelivered_lines(end)
+        match &self.closing {
+            Some(closing) => !closing.is_active(),
+            None => self.alerts.is_flushed(now) && !self.has_undelivered_lines(end),
+        }
     }
 
     /// Returns whether logs or metrics before `end` of the bulk log are unread or undelivered.
-    fn has_undelivered_lines(&self, end: Option<Position>) -> bool {
+    pub(super) fn has_undelivered_lines(&self, end: Option<Position>) -> bool {
         self.batch.as_ref().is_some_and(|batch| end.is_none_or(|end| batch.position() < end) || !batch.is_flushed())
     }
 
@@ -202,11 +221,17 @@ impl IntegrationState {
         }
     }
 
-    pub(super) fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, mut batch: Vec<Delivery>) {
+    /// Starts a call with issues or notifications. `output` names their lane.
+    pub(super) fn deliver_alerts(
+        &self,
+        tasks: &mut Tasks,
+        output: fn(Ticket, CallResult, Duration) -> TaskResult,
+        ticket: Ticket,
+        mut batch: Vec<Delivery>,
+    ) {
         if self.integration.subscription().tenant().is_some() {
             batch.iter_mut().for_each(remove_commands);
         }
-        let output = if self.is_suspended { TaskResult::Closes } else { TaskResult::Alerts };
         let sink = SinkCaller::new(&self.integration);
         self.spawn_call(tasks, async move {
             let began = Instant::now();
@@ -232,25 +257,26 @@ impl IntegrationState {
         &mut self,
         saves: Saves,
         now: DateTime<Utc>,
-        mut send: impl FnMut(Ticket, Vec<Delivery>),
+        mut send: impl FnMut(&Name, Ticket, Vec<Delivery>),
     ) -> Wake {
         let unsaved = if self.saved_with > saves.durable { Unsaved::Wait } else { saves.unsaved };
         self.alerts.send_pages_unsaved(unsaved != Unsaved::Wait && self.integration.is_in_shard());
         self.alerts.set_maybe_durable(saves.maybe_durable);
         loop {
             match self.alerts.next(&mut self.gate, saves.durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => send(ticket, batch),
+                Next::Deliver(ticket, batch) => send(self.integration.name(), ticket, batch),
                 Next::Wait(wake) => return wake,
             }
         }
     }
 
-    /// Sends the closes before its removal. Returns when more is due.
+    /// Sends the closes. Returns when more is due.
     pub(super) fn send_closes(&mut self, tasks: &mut Tasks, links: &Links, now: DateTime<Utc>) -> Wake {
         loop {
-            match self.closes.as_mut()?.next(&mut self.gate, now) {
+            match self.closing.as_mut()?.closes.as_mut()?.next(&mut self.gate, now) {
                 Next::Deliver(ticket, batch) => {
-                    self.deliver_alerts(tasks, ticket, links.add_to(batch, &self.integration, |_| false));
+                    let batch = links.add_to(batch, &self.integration, |_| false);
+                    self.deliver_alerts(tasks, TaskResult::Closes, ticket, batch);
                 }
                 Next::Wait(wake) => return wake,
             }
@@ -342,7 +368,7 @@ impl IntegrationState {
             }
             TaskResult::Closes(ticket, result, duration) => {
                 self.results.add(&result, duration, now);
-                if let Some(closes) = &mut self.closes {
+                if let Some(closes) = self.closing.as_mut().and_then(|closing| closing.closes.as_mut()) {
                     closes.settle(ticket, result.into_result(), gate, now);
                 }
             }
@@ -396,84 +422,6 @@ impl IntegrationState {
                         "cannot read the log of logs and metrics; trying again");
                 }
             }
-        }
-    }
-
-    /// Returns its health for people. A dead letter does not close the gate, but the alert is lost all the same.
-    fn health(&self) -> Health {
-        let health = self.gate.health();
-        let Results { last_success, last_error, .. } = &self.results;
-        if health != Health::Working || (self.alerts.rejected() == 0 && self.retention.dead_letters() == 0) {
-            return health;
-        }
-        let Some(since) = self.alerts.last_rejection().filter(|since| Some(*since) > *last_success) else {
-            return health;
-        };
-        let why = last_error.as_ref().map_or("rejected an open alert, which is a dead letter now", |(_, why)| why);
-        Health::Failing { since, why: why.to_owned() }
-    }
-
-    /// Returns why it does not work; `None` if it does.
-    pub(super) fn error(&self) -> Option<String> {
-        match self.health() {
-            Health::Working => None,
-            Health::Failing { why, .. } | Health::Paused { why, .. } | Health::Stopped { why, .. } => Some(why),
-        }
-    }
-
-    /// Returns the name and the numbers of undelivered alerts and lines; `None` if nothing is left.
-    pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<(Name, usize, usize)> {
-        let alerts = self.alerts.waiting() + self.pipeline.lost_escalations(&self.alerts);
-        let lines = self.batch.as_ref().map_or(0, BatchLane::waiting);
-        (alerts + lines > 0 || !self.is_flushed(end, now)).then(|| (self.integration.name().clone(), alerts, lines))
-    }
-
-    /// Describes the delivery problem at shutdown. Counts dropped events, and ignores edits that are not due.
-    pub(super) fn undelivered(
-        &self,
-        end: Option<Position>,
-        is_cleared: impl Fn(&IssueKey) -> bool,
-        now: DateTime<Utc>,
-    ) -> Option<String> {
-        let status = self.status(now);
-        let dropped = status.rejected + status.lost + status.given_up;
-        let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_undelivered_lines(end) {
-            "has events that still wait"
-        } else if self.pipeline.unsent_ends().any(is_cleared) {
-            "still shows a cleared issue in a group; run for longer than its `group_interval`, or shorten that"
-        } else if dropped > 0 {
-            "has rejected or dropped events"
-        } else {
-            // Nothing waits for a failing pager once its issues have closed.
-            self.error().map(|_| "is failing")?
-        };
-        let last_error = status.last_error.map(|(_, why)| why).filter(|_| dropped > 0);
-        let cause = self.error().or(last_error).map(|error| format!(" ({error})")).unwrap_or_default();
-        Some(format!("the integration `{}` {problem}{cause}", status.name))
-    }
-
-    /// `now` is on the machine's clock, like the timestamps of events.
-    pub(super) fn status(&self, now: DateTime<Utc>) -> IntegrationStatus {
-        let alerts = &self.alerts;
-        let batch = self.batch.as_ref();
-        let results = &self.results;
-        IntegrationStatus {
-            name: self.integration.name().clone(),
-            health: self.health(),
-            issues_waiting: alerts.waiting(),
-            escalations: self.pipeline.escalations(),
-            batch_waiting: batch.map_or(0, BatchLane::waiting),
-            batch_delay: batch.and_then(BatchLane::oldest_waiting).map(|at| (now - at).max(TimeDelta::zero())),
-            waiting_bytes: alerts.waiting_bytes() + batch.map_or(0, BatchLane::waiting_bytes),
-            series: self.series.get(),
-            delivered: results.delivered,
-            rejected: alerts.rejected() + batch.map_or(0, BatchLane::rejected),
-            lost: batch.map_or(0, BatchLane::lost),
-            given_up: alerts.given_up(),
-            dead_letters: self.retention.dead_letters(),
-            calls: results.calls.clone(),
-            last_success: results.last_success,
-            last_error: results.last_error.clone(),
         }
     }
 

@@ -12,6 +12,9 @@ pub(super) struct Catalog {
     pub(super) watched: BTreeSet<Resource>,
     /// With the reasons.
     pub(super) retired: Vec<(Resource, String)>,
+    /// The clusters that are retired because they failed to provision, each with a source that has reported that.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) failure_reporters: BTreeSet<(Resource, Name)>,
     /// No detector closes their issues.
     #[serde(default)]
     pub(super) raised: BTreeSet<Name>,

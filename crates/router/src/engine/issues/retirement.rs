@@ -2,7 +2,8 @@
 
 use tidegate_detect::internal::NO_LONGER_MONITORED;
 use tidegate_event::internal::{Kind, Need};
-use tidegate_event::{IssueKey, Resource, Signal};
+use tidegate_event::{ControlPlaneEvent, IssueKey, Name, Resource, Signal};
+use tidegate_store::Change;
 
 use super::Issues;
 use crate::engine::effects::Effects;
@@ -18,6 +19,25 @@ impl Issues {
             effects.events.extend(self.ledger.retire(resource, why, self.clock.now()));
             effects.changes.push(self.save_catalog());
         }
+    }
+
+    /// Records the source that has retired a resource, if that has failed to provision. The handle has an empty name.
+    pub(in crate::engine) fn record_reporter(
+        &mut self,
+        resource: &Resource,
+        why: &str,
+        source: &Name,
+    ) -> Option<Change> {
+        let is_report = why == ControlPlaneEvent::INSTANCES_PROVISION_FAILED && !source.is_empty();
+        (is_report && self.catalog.failure_reporters.insert((resource.clone(), source.clone())))
+            .then(|| self.save_catalog())
+    }
+
+    /// Returns whether a source need not read one of its resources. After a failed provisioning, its reporter must report the recovery.
+    pub(in crate::engine) fn pauses(&self, source: &Name, resource: &Resource) -> bool {
+        let mut reporters = self.catalog.failure_reporters.iter();
+        self.ledger.is_retired(resource)
+            && !reporters.any(|(failed, reporter)| reporter == source && failed.covers(resource))
     }
 
     /// Forgets a cluster whose issues are closed.

@@ -77,9 +77,8 @@ impl Changes {
         self.merged = self.list.len();
     }
 
-    /// Returns whether it changes records of the integration with this prefix.
-    pub(super) fn concern(&self, prefix: &str) -> bool {
-        self.list.iter().any(|change| change.key.starts_with(prefix))
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Change> {
+        self.list.iter()
     }
 
     pub(super) fn all_lines(&self) -> [&Lines; 2] {

@@ -48,6 +48,11 @@ impl Lines {
         self.due = (!self.batches.is_empty() || !self.marks.is_empty()).then(|| Instant::now() + delay);
     }
 
+    /// Returns the number of logs and metrics.
+    pub(super) fn count(&self) -> u64 {
+        self.batches.iter().map(|batch| batch.len() as u64).sum()
+    }
+
     /// Returns whether a position or a confirmation depends on the write.
     pub(super) fn is_awaited(&self) -> bool {
         !self.marks.is_empty() || !self.acks.is_empty() || !self.paced.is_empty()
