@@ -22,6 +22,7 @@
 //! # Ok::<(), serde_json::Error>(())
 //! ```
 
+use std::cell::Cell;
 use std::error::Error;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -217,8 +218,28 @@ impl<'de> Deserialize<'de> for SizeConfig {
     }
 }
 
+thread_local! {
+    static REFUSES_PATHS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs `read`, in which each [`PathConfig`] is an error. A deserializer cannot do that: `#[serde(flatten)]` hides the type from it.
+#[doc(hidden)]
+pub fn without_paths<T>(read: impl FnOnce() -> T) -> T {
+    struct Restore(bool);
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            REFUSES_PATHS.set(self.0);
+        }
+    }
+    let _restore = Restore(REFUSES_PATHS.replace(true));
+    read()
+}
+
 impl<'de> Deserialize<'de> for PathConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if REFUSES_PATHS.get() {
+            return Err(D::Error::custom("a path is not allowed; remove the key"));
+        }
         let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };
         deserializer.deserialize_newtype_struct(marker::PATH, visitor)
     }
@@ -260,6 +281,9 @@ impl<'de> Visitor<'de> for SecretVisitor {
 }
 
 /// Accepts `"literal"`, `{ env = "NAME" }` and `{ file = "path" }`.
+///
+/// **Do not use it for untrusted data**, whose author could read any file or variable of the process. Deserialize a `String` and
+/// call [`Secret::literal`], or use `Registry::tenant_integration` of `tidegate-config`.
 impl<'de> Deserialize<'de> for Secret {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_newtype_struct(marker::SECRET, SecretVisitor)

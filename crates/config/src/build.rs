@@ -168,6 +168,11 @@ pub(crate) fn integrations(
     (integrations, report.finish(root).err())
 }
 
+/// Builds one integration from its table.
+pub(crate) fn single_integration(report: &Report<'_>, node: &Node, registry: &Registry) -> Option<PlannedIntegration> {
+    Builder { report, registry, root: &Table::default() }.integration(node, &mut Names::new("integration"))
+}
+
 /// Reads the source `alertmanager` alone.
 pub(crate) fn alert_settings(
     document: &Document,
@@ -280,7 +285,11 @@ impl<'a> Builder<'a> {
 
     fn tables_in<'n>(&self, node: Option<&'n Node>, key: &str) -> Vec<&'n Node> {
         let refuse = |span: &Span, found: &str| {
-            let message = format!("found {found}; write each {key} as a table with the header `[[{key}]]`");
+            let message = if self.report.document.is_untrusted {
+                format!("found {found}; expected a list of objects")
+            } else {
+                format!("found {found}; write each {key} as a table with the header `[[{key}]]`")
+            };
             self.report.record(Problem::new(ConfigErrorKind::InvalidValue, span, message));
         };
         match node {

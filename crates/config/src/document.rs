@@ -18,6 +18,8 @@ pub(crate) struct Document {
     pub(crate) text: String,
     /// The byte offset of each line.
     lines: Vec<usize>,
+    /// Whether it stands for a tenant's data, which must not use anything of the machine.
+    pub(crate) is_untrusted: bool,
 }
 
 /// Byte ranges of the file that are not printed as they are. Both lists are sorted.
@@ -33,7 +35,12 @@ impl Document {
     pub(crate) fn new(name: &str, text: String) -> Self {
         let breaks = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(at, _)| at + 1);
         let lines = std::iter::once(0).chain(breaks).collect();
-        Self { name: name.into(), text, lines }
+        Self { name: name.into(), text, lines, is_untrusted: false }
+    }
+
+    /// Creates the document of a tenant's data. It has no text.
+    pub(crate) fn untrusted(name: &str) -> Self {
+        Self { is_untrusted: true, ..Self::new(name, String::new()) }
     }
 
     /// Returns the folder in which relative paths start.

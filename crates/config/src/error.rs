@@ -14,6 +14,7 @@ pub struct ConfigError {
     pub(crate) kind: ConfigErrorKind,
     pub(crate) file: Arc<str>,
     pub(crate) location: Option<Location>,
+    pub(crate) key: Option<String>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
 }
@@ -72,6 +73,12 @@ impl ConfigError {
     /// Returns the column in characters, starting at 1; `None` if the error concerns the whole file.
     pub fn column(&self) -> Option<usize> {
         self.location.as_ref().map(|location| location.column)
+    }
+
+    /// Returns the key in a [tenant's data](crate::Registry::tenant_integration), such as `token` or `route.0.match`; `None` if
+    /// the error concerns all of the data, or a file.
+    pub fn key(&self) -> Option<&str> {
+        self.key.as_deref()
     }
 
     /// Returns the message without the location.

@@ -92,6 +92,10 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! # Untrusted data
+//! A configuration can read any file and variable of the process. For the settings that a customer enters, use
+//! [`Registry::tenant_integration`].
+//!
 //! # The file
 //! | key | value |
 //! |---|---|
@@ -202,6 +206,7 @@ mod suggestion;
 mod syntax;
 #[cfg(feature = "source-tail")]
 mod tail;
+mod tenant;
 mod tree;
 mod units;
 mod unread;

@@ -127,7 +127,7 @@ fn record_error(scope: &Scope<'_>, root: &Node, key: Option<&str>, error: ReadEr
         }
         Fault::Missing { key, table } => {
             let Some(MissingFrom { id, span, label }) = table else {
-                scope.record(Problem::new(error.kind, scope.header, error.message));
+                scope.record(Problem::new(error.kind, scope.header, error.message).with_absent_key(key));
                 return false;
             };
             let mut pass = scope.pass.borrow_mut();
@@ -138,7 +138,7 @@ fn record_error(scope: &Scope<'_>, root: &Node, key: Option<&str>, error: ReadEr
             fields.push(key);
             if !was_skipped(&pass, root, id, key) {
                 let message = format!("`{key}` is missing in {label}");
-                scope.record(Problem::new(ConfigErrorKind::Missing, &span, message));
+                scope.record(Problem::new(ConfigErrorKind::Missing, &span, message).with_absent_key(key));
             }
             true
         }

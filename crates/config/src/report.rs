@@ -25,23 +25,29 @@ pub struct Refused {
 pub(crate) struct Problem {
     pub(crate) kind: ConfigErrorKind,
     pub(crate) span: Option<Span>,
+    /// The key that it concerns, if the table at `span` lacks that.
+    pub(crate) absent_key: Option<String>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
 }
 
 impl Problem {
     pub(crate) fn new(kind: ConfigErrorKind, span: &Span, message: impl Into<String>) -> Self {
-        Self { kind, span: Some(span.clone()), message: message.into(), help: None }
+        Self { kind, span: Some(span.clone()), absent_key: None, message: message.into(), help: None }
     }
 
     /// Creates a problem that concerns the whole file.
     pub(crate) fn of_file(kind: ConfigErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, span: None, message: message.into(), help: None }
+        Self { kind, span: None, absent_key: None, message: message.into(), help: None }
     }
 
     pub(crate) fn with_help(mut self, help: impl Into<Option<String>>) -> Self {
         self.help = help.into();
         self
+    }
+
+    pub(crate) fn with_absent_key(self, key: &str) -> Self {
+        Self { absent_key: Some(key.to_owned()), ..self }
     }
 
     fn start(&self) -> Option<usize> {
@@ -52,7 +58,7 @@ impl Problem {
     pub(crate) fn into_error(self, document: &Document, masks: &Masks<'_>) -> ConfigError {
         let location = self.span.map(|span| document.locate(&span, masks));
         let (message, help) = (redact(&self.message), self.help.as_deref().map(redact));
-        ConfigError { kind: self.kind, file: document.name.clone(), location, message, help }
+        ConfigError { kind: self.kind, file: document.name.clone(), location, key: None, message, help }
     }
 }
 
@@ -152,6 +158,11 @@ impl<'a> Report<'a> {
     /// Returns whether the text at `span` can be printed.
     pub(crate) fn is_public(&self, span: &Span, text: &str) -> bool {
         self.public.borrow().contains(&span.start) && !holds_secret(text)
+    }
+
+    /// Returns the recorded errors without their locations.
+    pub(crate) fn into_problems(self) -> Vec<Problem> {
+        self.problems.into_inner()
     }
 
     /// Returns the recorded errors, or else the warnings. `table` is the whole file, whose secret values are masked.

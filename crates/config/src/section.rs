@@ -122,15 +122,23 @@ impl<'a> Section<'a> {
     /// If `reason` starts with a key of the section, such as `interval is 0; it must be longer`, the error points to its
     /// value, otherwise to the header of the section. The reason must not contain a secret.
     pub fn refuse(&self, reason: impl fmt::Display) -> Refused {
-        let reason = reason.to_string();
-        let key = reason.split([' ', ':']).next().unwrap_or_default().trim_matches('`');
-        self.record(ConfigErrorKind::Contradiction, key, &reason)
+        self.refuse_without(None, &reason.to_string())
+    }
+
+    /// Like [`refuse`](Self::refuse), if the section may lack `key`.
+    pub(crate) fn refuse_without(&self, key: Option<&str>, reason: &str) -> Refused {
+        let word = reason.split([' ', ':']).next().unwrap_or_default();
+        let first = word.trim_matches('`');
+        let problem = self.problem(ConfigErrorKind::Contradiction, first, &reason);
+        let absent_key = key.or(Some(first).filter(|_| word.starts_with('`'))).filter(|_| !self.has(first));
+        self.report.record(absent_key.into_iter().fold(problem, Problem::with_absent_key))
     }
 
     /// Records an invalid value of `key`, such as `url` or `open.above`. If the key is missing, the error points to the
     /// header of the section.
     pub fn refuse_at(&self, key: &str, reason: impl fmt::Display) -> Refused {
-        self.record(ConfigErrorKind::InvalidValue, key, &reason)
+        let problem = self.problem(ConfigErrorKind::InvalidValue, key, &reason);
+        self.report.record(if self.has(key) { problem } else { problem.with_absent_key(key) })
     }
 
     /// Returns a path that is a part of the value of `key`. A relative path starts in the folder of the file.
@@ -140,8 +148,8 @@ impl<'a> Section<'a> {
         Ok(self.report.document.folder().join(path).into())
     }
 
-    fn record(&self, kind: ConfigErrorKind, key: &str, reason: &dyn fmt::Display) -> Refused {
-        self.report.record(Problem::new(kind, self.span_of(key), format!("{reason} ({})", self.label)))
+    fn problem(&self, kind: ConfigErrorKind, key: &str, reason: &dyn fmt::Display) -> Problem {
+        Problem::new(kind, self.span_of(key), format!("{reason} ({})", self.label))
     }
 
     /// Sets the rule of a detector in words, such as `opens above 80 % for 2 min, closes below 80 %`. Programs print it
@@ -201,7 +209,7 @@ impl<'a> Section<'a> {
     pub(crate) fn required<T: DeserializeOwned>(&self, key: &str, example: &str) -> Option<T> {
         if self.find(key).is_none() {
             let message = format!("`{key}` is missing in {}; set it, such as {example}", self.label);
-            self.report.record(Problem::new(ConfigErrorKind::Missing, &self.header, message));
+            self.report.record(Problem::new(ConfigErrorKind::Missing, &self.header, message).with_absent_key(key));
         }
         self.common(key)
     }

@@ -9,7 +9,10 @@ use crate::{Refused, Section};
 
 /// Reports an invalid setting at its key, and a missing one at the header of the section.
 pub(crate) fn refuse_setting(section: &Section<'_>, error: &SettingError) -> Refused {
-    refuse(section, error, (error.kind() != SettingErrorKind::Missing).then(|| error.key()))
+    if error.kind() == SettingErrorKind::Missing {
+        return section.refuse_without(Some(error.key()), &describe(error));
+    }
+    refuse(section, error, Some(error.key()))
 }
 
 /// Reports an error with its cause, at `key` or at the header of the section.

@@ -57,6 +57,10 @@ pub struct Metadata {
     pub credentials: Vec<Credential>,
     pub setup: Option<Setup>,
     pub fields: Vec<Field>,
+    /// The settings that a tenant must set, because their default comes from the machine.
+    pub machine_defaults: &'static [&'static str],
+    /// The settings that a tenant must not set, because they name something on the machine. Paths need no entry.
+    pub machine_keys: &'static [&'static str],
 }
 
 /// The form of a credential.

@@ -69,3 +69,9 @@ pub use templates::field::{FieldTemplate, MentionTemplate};
 pub use templates::{TemplateError, Templates, TextTemplate};
 #[cfg(doc)]
 use tidegate_sink::Sink;
+
+/// Returns whether a text has a tag. Otherwise it renders as itself.
+#[doc(hidden)]
+pub fn has_tags(text: &str) -> bool {
+    ["{{", "{%", "{#"].iter().any(|tag| text.contains(tag))
+}

@@ -18,7 +18,7 @@ use crate::read::text_of;
 use crate::report::Problem;
 use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Value};
-use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section, unreadable};
+use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section, tenant, unreadable};
 
 /// The shortest interval of test messages.
 const MIN_TEST_INTERVAL: Duration = Duration::from_hours(1);
@@ -51,7 +51,7 @@ impl Builder<'_> {
         nodes.into_iter().filter_map(|node| self.integration(node, &mut names)).collect()
     }
 
-    fn integration(&self, node: &Node, names: &mut Names) -> Option<PlannedIntegration> {
+    pub(super) fn integration(&self, node: &Node, names: &mut Names) -> Option<PlannedIntegration> {
         let mut section = Section::new(self.report, node, INTEGRATION, "this integration");
         section.external_url = self.external_url();
         let name = section.required::<String>("name", "\"ops\"");
@@ -72,7 +72,9 @@ impl Builder<'_> {
         }
         section.concurrency = concurrency;
         let route_defaults = routes::defaults(&section);
-        let entry = word.as_ref().and_then(|word| self.registry.sinks.get(self.registry.resolve(word)));
+        let is_offered = |kind: &&String| !self.report.document.is_untrusted || tenant::may_use(kind);
+        let entry = word.as_ref().and_then(|word| self.registry.sinks.get_key_value(self.registry.resolve(word)));
+        let entry = entry.filter(|(kind, _)| is_offered(kind)).map(|(_, entry)| entry);
         let declared = entry.map(|entry| entry.metadata.fields.as_slice()).unwrap_or_default();
         section.common.extend(declared.iter().filter(|field| !field.is_setting).map(|field| field.key));
         let field_templates = fields::read(&section, declared);
@@ -87,13 +89,16 @@ impl Builder<'_> {
         let word = word?;
         let kind = self.registry.resolve(&word);
         let Some(entry) = entry else {
-            self.unknown_type("sink", &word, self.registry.sinks.keys(), section.span_of("sink"));
+            self.unknown_type("sink", &word, self.registry.sinks.keys().filter(is_offered), section.span_of("sink"));
             return None;
         };
         kind.clone_into(&mut section.kind);
         let storm_limit = new_issues.unwrap_or(entry.metadata.storm_limit);
         if storm_limit > 0 {
             policy = policy.with_new_issues_per_minute(storm_limit.into());
+        }
+        if self.report.document.is_untrusted {
+            tenant::check_machine_keys(&section, &entry.metadata);
         }
         unreadable::skip_ca_file(&mut section);
         self.report.secrets.borrow_mut().clear();

@@ -72,6 +72,7 @@ impl<'a> Reader<'a> {
 
     fn visit_value<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
         self.mark_public();
+        self.refuse_template()?;
         match &self.node.value {
             Value::Text(text) => visitor.visit_str(text),
             Value::Integer(number) => visitor.visit_i64(*number),

@@ -54,6 +54,9 @@ fn problem(reader: Reader<'_>, text: &str) -> Option<String> {
         Some("the secret is empty".to_owned())
     } else if text.contains(char::is_control) {
         Some(format!("the secret {CONTROL}"))
+    } else if reader.scope.report.document.is_untrusted {
+        // The next checks give advice for a file, and show whether a path exists.
+        None
     } else if variable.is_some_and(|name| is_variable(name) || text.starts_with("${")) {
         Some("text in quotes is the secret itself; to read a variable, use { env = \"NAME\" }".to_owned())
     } else if reader.scope.report.document.folder().join(text).is_file() {

@@ -61,7 +61,19 @@ impl<'a> Reader<'a> {
         if let Some(name) = name {
             self.scope.report.mark_public(&name.span);
         }
+        self.refuse_template()?;
         text_of(self.node)
+    }
+
+    /// Fails if a tenant's text has the tags of a template. Secrets can have any characters, and are not read here.
+    pub(super) fn refuse_template(self) -> Result<(), ReadError> {
+        match &self.node.value {
+            Value::Text(text) if self.scope.report.document.is_untrusted && tidegate_template::has_tags(text) => {
+                let message = "a template is not allowed; remove `{{`, `{%` and `{#`";
+                Err(ReadError::new(ConfigErrorKind::InvalidValue, message))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Warns about public text that looks like a variable of a shell.

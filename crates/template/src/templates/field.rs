@@ -33,7 +33,7 @@ impl FieldTemplate {
     /// Those of [`TextTemplate::new`].
     pub fn new(name: &'static str, source: &str) -> Result<Self, TemplateError> {
         let labels = inputs::labels(source);
-        let source = if ["{{", "{%", "{#"].iter().any(|tag| source.contains(tag)) {
+        let source = if crate::has_tags(source) {
             Source::Compiled(Box::new(TextTemplate::new(name, source)?))
         } else {
             Source::Literal(source.trim().to_owned())

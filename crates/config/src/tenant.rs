@@ -1,0 +1,142 @@
+//! Builds an integration from a tenant's JSON, which must not use anything of the machine.
+//!
+//! The conversion of the JSON removes references to files and variables. The reader refuses templates, and `PathConfig` refuses
+//! paths, so those rules also hold for registered sinks.
+
+mod json;
+
+use std::collections::BTreeSet;
+
+use tidegate_base::setting::{SECRET_FORMS, without_paths};
+use tidegate_event::Name;
+use tidegate_router::Integration;
+use tidegate_sink::Metadata;
+
+use self::json::{Keys, RESERVED};
+use crate::build::{FORWARDING_SINK, single_integration};
+use crate::document::{Document, Masks};
+use crate::report::{Problem, Report};
+use crate::tree::Node;
+use crate::{ConfigError, ConfigErrorKind, ConfigErrors, Registry, Section};
+
+const CLUSTER_IDS: &str = "cluster_ids";
+
+impl Registry {
+    /// Builds the integration `name` from the `settings` that a tenant has entered: an object with the keys of an `[[integration]]`.
+    ///
+    /// The integration has the [scope](tidegate_router::Subscription::with_tenant_scope) of `tenant`, with its `clusters`. The key
+    /// `cluster_ids` can select some of them; absent or empty, it selects all. So remove a deleted cluster from that key too.
+    ///
+    /// The settings cannot use anything of the machine. These are errors:
+    /// - `{"env": …}` and `{"file": …}` at any depth, paths and templates;
+    /// - the keys `name`, `tenant_scope`, `text` and `test_every`, and the sinks `console` and `tidegate`;
+    /// - for AWS, `profile`, and a missing `region`, `access_key_id` or `secret_access_key`.
+    ///
+    /// **Your program must limit the URLs and hosts**, or a tenant can send requests into your network. In a custom sink, declare each
+    /// path as a [`PathConfig`](crate::PathConfig): its plain strings and its defaults are not checked.
+    ///
+    /// ```
+    /// use serde_json::json;
+    /// use tidegate_config::Registry;
+    ///
+    /// let registry = Registry::standard();
+    /// let build = |settings| registry.tenant_integration("acme.pager", "acme", ["orders"], &settings);
+    /// let integration = build(json!({ "sink": "opsgenie", "api_key": "a key", "min_severity": "error" }))?;
+    /// assert_eq!(integration.subscription().clusters().count(), 1);
+    ///
+    /// let errors = build(json!({ "sink": "opsgenie", "api_key": { "file": "/etc/shadow" } })).unwrap_err();
+    /// assert_eq!(errors.iter().map(|error| error.key()).collect::<Vec<_>>(), [Some("api_key")]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// All errors in the settings, each with its [key](ConfigError::key). They can have up to 256 KiB and 32 levels, and `null`
+    /// counts as an absent key.
+    pub fn tenant_integration<N: Into<Name>>(
+        &self,
+        name: &str,
+        tenant: &str,
+        clusters: impl IntoIterator<Item = N>,
+        settings: &serde_json::Value,
+    ) -> Result<Integration, ConfigErrors> {
+        build(self, name, tenant, &clusters.into_iter().map(Into::into).collect(), settings)
+    }
+}
+
+fn build(
+    registry: &Registry,
+    name: &str,
+    tenant: &str,
+    clusters: &BTreeSet<Name>,
+    settings: &serde_json::Value,
+) -> Result<Integration, ConfigErrors> {
+    let document = Document::untrusted(&format!("the settings of `{}`", name.escape_debug()));
+    let report = Report::new(&document);
+    let (node, keys) = json::convert(settings, [("name", name), ("tenant_scope", tenant)], &report);
+    let built = node.and_then(|node| {
+        check_clusters(&report, &node, clusters);
+        without_paths(|| single_integration(&report, &node, registry))
+    });
+    let problems = report.into_problems();
+    let Some(planned) = built.filter(|_| problems.is_empty()) else { return Err(errors(problems, &keys, &document)) };
+    let subscription = planned.integration.subscription().clone();
+    if subscription.clusters().next().is_some() {
+        return Ok(planned.integration);
+    }
+    Ok(planned.integration.with_subscription(subscription.with_clusters(clusters.iter().cloned())))
+}
+
+/// Refuses the clusters that the tenant does not have.
+fn check_clusters(report: &Report<'_>, node: &Node, clusters: &BTreeSet<Name>) {
+    // The integration reports an invalid value.
+    let ignored = Report::new(report.document);
+    let selected = Section::new(&ignored, node, &[], "").common::<Vec<String>>(CLUSTER_IDS).unwrap_or_default();
+    let section = Section::new(report, node, &[], "");
+    for cluster in selected.iter().filter(|cluster| !clusters.contains(cluster.as_str())) {
+        let message = format!("`{CLUSTER_IDS}` has the unknown cluster {cluster:?}; remove it");
+        report.record(Problem::new(ConfigErrorKind::InvalidValue, section.span_of(CLUSTER_IDS), message));
+    }
+}
+
+/// Returns whether a tenant can use a sink. The others write to the program's output, or to its own agents.
+pub(crate) fn may_use(sink: &str) -> bool {
+    !["console", FORWARDING_SINK].contains(&sink)
+}
+
+/// Refuses the settings with which a sink would use the machine's identity.
+pub(crate) fn check_machine_keys(section: &Section<'_>, sink: &Metadata) {
+    for key in sink.machine_keys.iter().filter(|key| section.has(key)) {
+        section.refuse_at(key, format_args!("`{key}` is not allowed; remove it"));
+    }
+    for key in sink.machine_defaults.iter().filter(|key| !section.has(key)) {
+        let message = format!("`{key}` is missing in {}", section.label);
+        section.report.record(Problem::new(ConfigErrorKind::Missing, &section.header, message).with_absent_key(key));
+    }
+}
+
+/// Returns the first error of each key. Later ones follow from it: a value that was removed is also missing.
+fn errors(problems: Vec<Problem>, keys: &Keys, document: &Document) -> ConfigErrors {
+    let mut seen = BTreeSet::new();
+    let error = |problem: Problem| {
+        let key = keys.of(&problem);
+        let error = Problem { span: None, ..problem }.into_error(document, &Masks::default());
+        let (message, help) = (without_references(&error.message), error.help.as_deref().map(without_reserved_keys));
+        ConfigError { key, message, help, ..error }
+    };
+    let is_first = |error: &ConfigError| error.key.clone().is_none_or(|key| seen.insert(key));
+    ConfigErrors::new(problems.into_iter().map(error).filter(is_first).collect())
+}
+
+/// Removes the advice to read a secret from a file or a variable.
+fn without_references(message: &str) -> String {
+    let message = message.replace(SECRET_FORMS, "a secret in quotes");
+    let example = |start| {
+        let (before, rest) = message.split_once(start)?;
+        Some([before, rest.split_once(" }")?.1].concat())
+    };
+    example(", such as { env = ").or_else(|| example(", such as { file = ")).unwrap_or_else(|| message.clone())
+}
+
+fn without_reserved_keys(help: &str) -> String {
+    help.split(", ").filter(|key| !RESERVED.contains(key)).collect::<Vec<_>>().join(", ")
+}
