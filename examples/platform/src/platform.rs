@@ -10,10 +10,14 @@ use tidegate::{Handle, Integration, IssueDetails, IssueKey, Resource, Router, Se
 use tokio::task::JoinHandle;
 
 use crate::Result;
-use crate::tenant::{Cluster, Tenant};
+use crate::console::{Console, remove_integration};
+use crate::tenant::{Cluster, Database, Tenant};
+
+const UNKNOWN_TENANT: &str = "there is no such tenant";
 
 pub(crate) struct Platform {
     router: Handle,
+    database: Database,
     running: JoinHandle<Result<Leftover, RouterError>>,
 }
 
@@ -21,10 +25,11 @@ impl Platform {
     /// Starts the router. The tenants continue with their open alerts and queues.
     ///
     /// The `operator` integration has no tenant scope, so it also receives the failures of the router and of all integrations.
-    pub(crate) async fn start(state: &Path, operator: Integration, tenants: &[&Tenant]) -> Result<Self> {
+    pub(crate) async fn start(state: &Path, operator: Integration, database: Database) -> Result<Self> {
         let router = Router::builder().with_state_dir(state).await?.with_detectors(tidegate::all_detectors());
         let router = router.with_integration(operator).build()?;
-        let platform = Self { router: router.handle(), running: tokio::spawn(router.run()) };
+        let tenants: Vec<Tenant> = database.lock().values().cloned().collect();
+        let platform = Self { router: router.handle(), database, running: tokio::spawn(router.run()) };
         for tenant in tenants {
             platform.add_tenant(tenant).await?;
         }
@@ -32,10 +37,15 @@ impl Platform {
         Ok(platform)
     }
 
-    pub(crate) async fn add_tenant(&self, tenant: &Tenant) -> Result {
-        for service in &tenant.services {
-            let name = tenant.integration_name(service);
-            let add = async { Ok(self.router.add(tenant.integration(service)?).await?) };
+    pub(crate) fn console(&self, allowed_urls: Vec<String>) -> Console {
+        Console { router: self.router.clone(), database: self.database.clone(), allowed_urls }
+    }
+
+    pub(crate) async fn add_tenant(&self, tenant: Tenant) -> Result {
+        self.database.lock().insert(tenant.name.clone(), tenant.clone());
+        for (id, settings) in &tenant.integrations {
+            let name = tenant.integration_name(id);
+            let add = async { Ok(self.router.add(tenant.integration(id, settings)?).await?) };
             self.report(invalid_setting(&name), format!("Integration {name} cannot be configured"), add.await).await?;
         }
         for cluster in &tenant.clusters {
@@ -44,19 +54,14 @@ impl Platform {
         Ok(())
     }
 
-    pub(crate) async fn remove_tenant(&self, tenant: Tenant) -> Result {
+    pub(crate) async fn remove_tenant(&self, name: &str) -> Result {
+        let tenant = self.database.lock().remove(name).ok_or(UNKNOWN_TENANT)?;
         for cluster in &tenant.clusters {
             self.router.delete_cluster(&*cluster.id).await?;
         }
-        for name in tenant.services.iter().map(|service| tenant.integration_name(service)) {
-            match self.router.close_and_remove(&*name).await {
-                // The tenant has revoked its key, or its service has failed for 90 s.
-                Err(error) if error.kind() == RouterErrorKind::AlertsOpen => {
-                    eprintln!("{error}");
-                    self.router.remove(&*name).await?;
-                }
-                // Its settings were invalid.
-                Err(error) if error.kind() == RouterErrorKind::NotFound => {}
+        for name in tenant.integrations.keys().map(|id| tenant.integration_name(id)) {
+            match remove_integration(&self.router, &name).await {
+                Err(error) if error.kind() == RouterErrorKind::AlertsOpen => eprintln!("{error}"),
                 result => result?,
             }
             self.router.clear(invalid_setting(&name), "The tenant has left.").await?;
@@ -64,25 +69,26 @@ impl Platform {
         Ok(())
     }
 
-    pub(crate) async fn add_cluster(&self, tenant: &mut Tenant, cluster: Cluster) -> Result {
-        tenant.clusters.push(cluster);
+    pub(crate) async fn add_cluster(&self, tenant: &str, cluster: Cluster) -> Result {
         // The scope comes first, so that the tenant also gets the first metrics.
-        self.update_scope(tenant).await?;
-        self.monitor(&tenant.clusters[tenant.clusters.len() - 1]).await
+        self.update_scope(tenant, |tenant| {
+            tenant.clusters.retain(|other| other.id != cluster.id);
+            tenant.clusters.push(cluster.clone());
+        })
+        .await?;
+        self.monitor(&cluster).await
     }
 
     /// Monitors a cluster whose provisioning had failed, which had turned its alerts off.
-    pub(crate) async fn finish_provisioning(&self, tenant: &mut Tenant, job: &str, cluster: Cluster) -> Result {
+    pub(crate) async fn finish_provisioning(&self, tenant: &str, job: &str, cluster: Cluster) -> Result {
         self.notify(job, &cluster.id, ControlPlaneEvent::ClusterAvailable).await?;
-        tenant.clusters.retain(|other| other.id != cluster.id);
         self.add_cluster(tenant, cluster).await
     }
 
     /// Closes the alerts of a cluster, and frees its name.
-    pub(crate) async fn remove_cluster(&self, tenant: &mut Tenant, id: &str) -> Result {
+    pub(crate) async fn remove_cluster(&self, tenant: &str, id: &str) -> Result {
         self.router.delete_cluster(id).await?;
-        tenant.clusters.retain(|cluster| cluster.id != id);
-        self.update_scope(tenant).await
+        self.update_scope(tenant, |tenant| tenant.remove_cluster(id)).await
     }
 
     async fn monitor(&self, cluster: &Cluster) -> Result {
@@ -97,14 +103,13 @@ impl Platform {
         self.report(issue, format!("Cluster {} is not monitored", cluster.id), add.await).await
     }
 
-    /// Gives the running integrations of a tenant its present clusters.
-    async fn update_scope(&self, tenant: &Tenant) -> Result {
-        for integration in self.router.integrations().await? {
-            if integration.subscription().tenant().is_some_and(|owner| **owner == *tenant.name) {
-                let clusters = tenant.clusters.iter().map(|cluster| &*cluster.id);
-                let scope = integration.subscription().clone().with_clusters(clusters);
-                self.router.replace(integration.with_subscription(scope)).await?;
-            }
+    /// Changes the clusters of a tenant, and passes them to its integrations.
+    async fn update_scope(&self, tenant: &str, change: impl FnOnce(&mut Tenant)) -> Result {
+        let tenant = self.database.update(tenant, change).ok_or(UNKNOWN_TENANT)?;
+        // The invalid ones do not run.
+        for integration in tenant.integrations.iter().filter_map(|(id, settings)| tenant.integration(id, settings).ok())
+        {
+            self.router.replace(integration).await?;
         }
         Ok(())
     }

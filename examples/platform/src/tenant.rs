@@ -1,22 +1,30 @@
 //! A customer as the platform's database stores it, and the sources and integrations that follow from that.
 
-use tidegate::aws::AwsConnection;
-use tidegate::base::Secret;
-use tidegate::router::MetricSelection;
-use tidegate::sinks::cloudwatch_metrics::CloudWatchMetrics;
-use tidegate::sinks::opsgenie::OpsgenieSink;
-use tidegate::sinks::slack::SlackSink;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tidegate::Integration;
+use tidegate::config::{ConfigErrors, Registry};
+use tidegate::serde_json::Value;
+use tidegate::sinks::{cloudwatch_metrics, opsgenie, slack};
 use tidegate::sources::kurrentdb::KurrentDb;
-use tidegate::{EventKind, Integration, Subscription};
 
 use crate::Result;
 
+/// The tenants by name. A real platform keeps them in its database, and encrypts their settings.
+#[derive(Clone, Default)]
+pub(crate) struct Database(Arc<Mutex<BTreeMap<String, Tenant>>>);
+
+#[derive(Clone, Default)]
 pub(crate) struct Tenant {
+    /// It has no dot.
     pub(crate) name: String,
     pub(crate) clusters: Vec<Cluster>,
-    pub(crate) services: Vec<Service>,
+    /// The settings that the tenant has entered, by the ID of the integration.
+    pub(crate) integrations: BTreeMap<String, Value>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Cluster {
     /// Unique among all tenants.
     pub(crate) id: String,
@@ -27,45 +35,48 @@ pub(crate) struct Cluster {
     pub(crate) memory_bytes: u64,
 }
 
-pub(crate) enum Service {
-    Slack { url: String, channel: String, token: Secret },
-    Opsgenie { url: String, key: Secret },
-    CloudWatch { url: String, key_id: Secret, key: Secret },
+impl Database {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Tenant>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes a tenant, and returns it; `None` if it does not exist.
+    pub(crate) fn update(&self, name: &str, change: impl FnOnce(&mut Tenant)) -> Option<Tenant> {
+        let mut tenants = self.lock();
+        let tenant = tenants.get_mut(name)?;
+        change(tenant);
+        Some(tenant.clone())
+    }
+}
+
+/// Returns the sinks that the platform offers.
+fn registry() -> Registry {
+    Registry::new()
+        .with_registration(cloudwatch_metrics::registration())
+        .with_registration(opsgenie::registration())
+        .with_registration(slack::registration())
 }
 
 impl Tenant {
-    pub(crate) fn integration_name(&self, service: &Service) -> String {
-        let suffix = match service {
-            Service::Slack { .. } => "slack",
-            Service::Opsgenie { .. } => "opsgenie",
-            Service::CloudWatch { .. } => "cloudwatch",
-        };
-        format!("{}.{suffix}", self.name)
+    pub(crate) fn integration_name(&self, id: &str) -> String {
+        format!("{}.{id}", self.name)
     }
 
-    pub(crate) fn integration(&self, service: &Service) -> Result<Integration> {
-        let name = self.integration_name(service);
-        Ok(match service {
-            Service::Slack { url, channel, token } => {
-                let sink = SlackSink::builder().with_endpoint(url).with_channel(channel).with_token(token.clone());
-                Integration::new(name, sink.build()?, self.scope([EventKind::Issue, EventKind::Notification]))
-            }
-            Service::Opsgenie { url, key } => {
-                let sink = OpsgenieSink::builder().with_endpoint(url).with_api_key(key.clone());
-                Integration::new(name, sink.build()?, self.scope([EventKind::Issue]))
-            }
-            Service::CloudWatch { url, key_id, key } => {
-                let aws = AwsConnection::builder().with_region("eu-west-1").with_endpoint(url);
-                let sink = CloudWatchMetrics::builder(aws.with_keys(key_id.clone(), key.clone()).build()?);
-                let metrics = self.scope([EventKind::Metric]).with_metrics(MetricSelection::new(["essential"]));
-                Integration::new(name, sink.build()?, metrics)
-            }
-        })
-    }
-
-    fn scope<const N: usize>(&self, kinds: [EventKind; N]) -> Subscription {
+    pub(crate) fn integration(&self, id: &str, settings: &Value) -> Result<Integration, ConfigErrors> {
         let clusters = self.clusters.iter().map(|cluster| &*cluster.id);
-        Subscription::new(kinds).with_tenant_scope(&*self.name).with_clusters(clusters)
+        registry().tenant_integration(&self.integration_name(id), &self.name, clusters, settings)
+    }
+
+    /// Removes a cluster, also from the settings. An integration that has selected only this one is muted, so that it does
+    /// not get all others.
+    pub(crate) fn remove_cluster(&mut self, id: &str) {
+        self.clusters.retain(|cluster| cluster.id != id);
+        for settings in self.integrations.values_mut() {
+            let Some(Value::Array(ids)) = settings.get_mut("cluster_ids") else { continue };
+            if ids.extract_if(.., |other| other == id).count() > 0 && ids.is_empty() {
+                settings["muted"] = true.into();
+            }
+        }
     }
 }
 

@@ -7,9 +7,21 @@ fn each_tenant_gets_only_its_own_events() {
     let output = Command::new(env!("CARGO_BIN_EXE_tidegate-example-platform")).output().expect("an ended program");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
-    let (before, after) = text.split_once("acme leaves").expect("the last step");
+    let (before, after) = text.split_once("acme moves").expect("the step with the console");
+    let (console, after) = after.split_once("acme leaves").expect("the last step");
+    assert_eq!(before.matches(": 201").count(), 6, "{text}");
+    let refusal = before.lines().find(|line| line.contains("crux/integrations/pager: 422")).expect("a refusal");
+    assert!(
+        ["api_key", "cluster_ids", "endpoint"].iter().all(|key| refusal.contains(&format!("\"{key}\":"))),
+        "{text}"
+    );
+    assert_eq!(console.matches(": 200").count(), 5, "{text}");
+    for shown in ["acme, Opsgenie: Closed", "branch, Opsgenie: Open", "This is a test", r#""state":"working""#] {
+        assert!(console.contains(shown), "{shown}: {text}");
+    }
+    assert!(after.contains("branch, Opsgenie: Closed"), "{text}");
     assert!(before.contains("Cluster instances failed to provision"), "{text}");
-    assert!(before.contains("operator: Open: Integration crux.opsgenie cannot be configured"), "{text}");
+    assert!(before.contains("operator: Open: Integration crux.fax cannot be configured"), "{text}");
     assert!(
         before.lines().any(|line| line.contains("acme, Opsgenie") && line.to_lowercase().contains("memory")),
         "{text}"
