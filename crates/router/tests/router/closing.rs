@@ -269,6 +269,20 @@ async fn another_key_opens_its_alerts_after_the_closes_have_ended() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn another_key_also_waits_for_a_close_that_outlasts_the_failure_of_another() {
+    let old = MockSink::with(Profile::new("pager").with_secret_address(&Secret::literal("old")).with_concurrency(2));
+    let (new, (world, router)) = (keyed("new"), with_alert(&old).await);
+    router.publish(world.level("b", 0.9)).await;
+    wait(1).await;
+    old.next([SLOW, Response::Fail(SinkErrorKind::Unauthorized)]);
+    router.handle.close_and_replace(archive(&new)).await.expect_err("revoked");
+    wait(1).await;
+    assert_eq!(accepted(&new), [""; 0]);
+    wait(2).await;
+    assert_eq!(accepted(&new), ["level a open", "level b open"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_opening_and_close_of_an_issue_has_its_own_id() {
     let sink = MockSink::new("ops");
     let (world, mut router) = with_alert(&sink).await;

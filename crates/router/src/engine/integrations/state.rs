@@ -368,8 +368,10 @@ impl IntegrationState {
             }
             TaskResult::Closes(ticket, result, duration) => {
                 self.results.add(&result, duration, now);
-                if let Some(closes) = self.closing.as_mut().and_then(|closing| closing.closes.as_mut()) {
-                    closes.settle(ticket, result.into_result(), gate, now);
+                match self.closing.as_mut().and_then(|closing| closing.closes.as_mut()) {
+                    Some(closes) => closes.settle(ticket, result.into_result(), gate, now),
+                    // Another close has failed meanwhile.
+                    None => gate.ended(),
                 }
             }
             TaskResult::Lines(sequence) => {
