@@ -355,10 +355,10 @@ impl Integrations {
                 return effects;
             }
         };
-        let known = self.all.get_mut(&name).filter(|state| state.has_had(settings));
+        let known = self.all.get_mut(&name).filter(|state| state.has_started(&name, settings));
         match (known, output) {
             (None, output) if output.is_delivery() => {
-                if let Some(former) = self.former.iter_mut().find(|former| former.has_had(settings)) {
+                if let Some(former) = self.former.iter_mut().find(|former| former.has_started(&name, settings)) {
                     // Its records are deleted.
                     drop(former.finish(output, settings, self.stores.clock.now()));
                 }

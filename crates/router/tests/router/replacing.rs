@@ -244,6 +244,26 @@ async fn new_settings_must_work_before_an_integration_counts_as_available() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn each_removed_integration_waits_only_for_its_own_calls() {
+    let (world, slow, quick) = (World::new(), MockSink::new("slow"), MockSink::new("quick"));
+    slow.always(Response::Late(Duration::from_secs(20)));
+    quick.always(Response::Late(Duration::from_secs(2)));
+    let router = run(world.router()).await;
+    for (name, sink) in [("slow", &slow), ("quick", &quick)] {
+        router.handle.add(integration(name, sink)).await.expect("new");
+    }
+    router.handle.replace(integration("slow", &slow)).await.expect("it exists");
+    router.publish(world.level("a", 0.9)).await;
+    settle().await;
+    for name in ["slow", "quick"] {
+        router.handle.remove(name).await.expect("it exists");
+    }
+    wait(3).await;
+    router.handle.add(integration("quick", &quick)).await.expect("its call has ended");
+    router.handle.add(integration("slow", &slow)).await.expect_err("its call runs");
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_the_same_destination_waits_for_the_calls_of_a_former_one() {
     let (world, old, new, back) =
         (World::new(), MockSink::new("ops"), MockSink::new("elsewhere"), MockSink::new("ops"));

@@ -153,9 +153,9 @@ impl IntegrationState {
             && self.batch.as_ref().is_none_or(|batch| batch.is_flushed() && !batch.has_unread_backlog())
     }
 
-    /// Returns whether a task with these settings belongs to it.
-    pub(super) fn has_had(&self, settings: u64) -> bool {
-        (self.first_settings..=self.settings).contains(&settings)
+    /// Returns whether it has started a task. All integrations share the numbers of their settings.
+    pub(super) fn has_started(&self, integration: &Name, settings: u64) -> bool {
+        self.integration.name() == integration && (self.first_settings..=self.settings).contains(&settings)
     }
 
     /// Returns whether it has running calls, or closes to send.
