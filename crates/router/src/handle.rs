@@ -7,7 +7,7 @@ use tidegate_delivery::OpenDeliveries;
 use tidegate_detect::{PendingIssue, RuleStatus};
 use tidegate_event::{Cursor, EpisodeId, Guide, IssueEvent, IssueKey, Labels, Name, Resource};
 use tidegate_store::{EventLog, StateStore};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use crate::engine::{AcknowledgementChange, Episodes, Scope, SourceState};
@@ -67,6 +67,16 @@ pub(crate) enum Request {
     DeleteCluster(Name, oneshot::Sender<Result<(), RouterError>>),
 }
 
+impl Request {
+    /// Returns whether it changes integrations or sources. It must not wait for room, or a dropped call would be lost.
+    fn is_change(&self) -> bool {
+        matches!(
+            self,
+            Self::Change(..) | Self::CloseAndRemove(..) | Self::CloseAndReplace(..) | Self::RetryDeadLetters(..)
+        )
+    }
+}
+
 /// A change of the sources, integrations or maintenance windows.
 #[derive(Debug)]
 pub(crate) enum Command {
@@ -123,7 +133,9 @@ pub(crate) struct EpisodeMute {
 #[derive(Debug, Clone)]
 pub struct Handle {
     pub(crate) intake_queue: IntakeQueue,
-    pub(crate) requests: mpsc::Sender<Request>,
+    pub(crate) requests: mpsc::UnboundedSender<(Request, Option<OwnedSemaphorePermit>)>,
+    /// Limits the requests in that queue, except for changes.
+    pub(crate) request_room: Arc<Semaphore>,
     pub(crate) stop: watch::Sender<bool>,
     /// The error of the state, while it is down.
     pub(crate) outage: watch::Sender<Option<String>>,
@@ -223,7 +235,13 @@ impl Handle {
 
     pub(crate) async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, RouterError> {
         let (reply, answer) = oneshot::channel();
-        self.call(self.requests.send(request(reply)), answer).await
+        let request = request(reply);
+        let send = async {
+            let room =
+                if request.is_change() { None } else { Arc::clone(&self.request_room).acquire_owned().await.ok() };
+            self.requests.send((request, room)).map_err(drop)
+        };
+        self.call(send, answer).await
     }
 }
 

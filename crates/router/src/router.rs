@@ -14,7 +14,7 @@ use tidegate_event::{Guide, Labels, Name, Resource};
 use tidegate_source::Source;
 use tidegate_store::{EventLog, MemoryLog, MemoryState, StateStore};
 use tokio::runtime;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 
 use crate::engine::{Channels, Engine, SourceState, StoreLocation};
 use crate::handle::Handle;
@@ -419,7 +419,7 @@ impl RouterBuilder {
         unique("integration", self.integrations.iter().map(|integration| &**integration.name()))?;
         self.integrations.iter().try_for_each(Integration::validate)?;
         let (intake_queue, inbox) = IntakeQueue::new();
-        let (sender, requests) = mpsc::channel(16);
+        let (sender, requests) = mpsc::unbounded_channel();
         let (stop, stopping) = watch::channel(false);
         self.lease.set_clock(Arc::clone(&self.clock));
         self.state = Arc::new(FencedState { state: self.state, lease: self.lease.clone() });
@@ -435,6 +435,7 @@ impl RouterBuilder {
         let handle = Handle {
             intake_queue,
             requests: sender,
+            request_room: Arc::new(Semaphore::new(16)),
             stop,
             outage,
             started,

@@ -192,11 +192,9 @@ impl AlertLane {
         self.outbox.end_backoff(now);
     }
 
-    /// Sends only the notifications that wait now, until [`end_drain`](Self::end_drain). They go out at once, even if the
-    /// integration is paused, because its key may be valid again.
+    /// Sends only the notifications that wait now, until [`end_drain`](Self::end_drain). Their backoff ends.
     #[doc(hidden)]
-    pub fn begin_drain(&mut self, gate: &mut Gate, now: DateTime<Utc>) {
-        gate.end_pause();
+    pub fn begin_drain(&mut self, now: DateTime<Utc>) {
         self.outbox.end_backoff(now);
         self.outbox.begin_drain();
     }
@@ -211,6 +209,12 @@ impl AlertLane {
     #[doc(hidden)]
     pub fn end_drain(&mut self) {
         self.outbox.end_drain();
+    }
+
+    /// Returns whether a running call has an event of an issue.
+    #[doc(hidden)]
+    pub fn is_sending_issues(&self) -> bool {
+        self.outbox.is_sending_issues()
     }
 
     /// Returns the number of notifications that wait or are being sent.
@@ -256,13 +260,6 @@ impl AlertLane {
         record.id_salt = Some(salt);
         self.outbox.set_id_salt(record.id_salt);
         Some(record.put(alerts_key(self.outbox.integration())))
-    }
-
-    /// Returns whether a change deletes the record of the lane; `None` if it changes another record.
-    #[doc(hidden)]
-    pub fn is_deleted_by(&self, change: &Change) -> Option<bool> {
-        (change.space == LaneRecord::SPACE && change.key == alerts_key(self.outbox.integration()))
-            .then_some(change.value.is_none())
     }
 
     /// Returns the deletion of all records.

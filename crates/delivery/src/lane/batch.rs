@@ -269,6 +269,14 @@ impl BatchLane {
         self.flushing = true;
     }
 
+    /// Sends the events now that wait because of a failure.
+    #[doc(hidden)]
+    pub fn end_backoff(&mut self, now: DateTime<Utc>) {
+        self.held_until = None;
+        self.held_streams = HeldStreams::default();
+        self.queue.states_mut().for_each(|state| state.retry_at = state.retry_at.min(Some(now)));
+    }
+
     /// Lets incomplete batches wait again.
     #[doc(hidden)]
     pub fn end_flush(&mut self) {

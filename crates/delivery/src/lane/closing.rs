@@ -54,6 +54,16 @@ impl ClosingLane {
         self.open_alerts
     }
 
+    /// Returns whether a close is being sent.
+    pub fn is_sending(&self) -> bool {
+        self.outbox.is_sending_issues()
+    }
+
+    /// Returns whether each close was accepted, or rejected so far.
+    pub fn has_tried_all(&self) -> bool {
+        self.outbox.has_only_rejected()
+    }
+
     /// Returns whether each close was accepted, or rejected for good.
     pub fn is_finished(&self) -> bool {
         self.outbox.waiting() == 0

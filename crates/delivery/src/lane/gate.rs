@@ -164,6 +164,18 @@ impl Gate {
         self.shut.take_if(|shut| shut.next_try.is_some());
     }
 
+    /// Allows the next attempt at once, unless the service has requested a wait.
+    pub fn end_backoff(&mut self) {
+        self.end_pause();
+        self.hold_until = self.requested_wait();
+    }
+
+    /// Returns the end of the wait after a rate limit or a `Retry-After`, if that was the last error.
+    pub fn requested_wait(&self) -> Option<DateTime<Utc>> {
+        let is_request = |error: &SinkError| error.kind() == SinkErrorKind::Throttled || error.retry_after().is_some();
+        self.hold_until.filter(|_| self.last_error.as_ref().is_some_and(is_request))
+    }
+
     /// Records that the service seems to reject everything. The gate stays open, because the next event may pass.
     pub(crate) fn record_rejections(&mut self, reason: &Reason, now: DateTime<Utc>) {
         if self.shut.is_none() {
@@ -394,8 +406,7 @@ impl Gate {
     }
 
     /// Returns whether the integration is paused or stopped, or its deliveries have failed for `duration`.
-    #[doc(hidden)]
-    pub fn has_failed_for(&self, duration: Duration, now: DateTime<Utc>) -> bool {
+    pub(crate) fn has_failed_for(&self, duration: Duration, now: DateTime<Utc>) -> bool {
         self.shut.is_some() || self.failing_since.is_some_and(|since| later(since, duration) <= now)
     }
 

@@ -89,7 +89,9 @@ impl SavedLanes {
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
         let letters = state.load(Space::DeadLetter, &prefix).await?;
-        let retention = load_retention(state, &prefix, &letters).await?;
+        let mut retention = Retention::default();
+        retention.restore(Space::DeadLetter, &letters);
+        retention.restore(Space::History, &state.load(Space::History, &prefix).await?);
         if saved.is_some() {
             removed.remove(name);
         } else if let Some((lane, renamed)) = removed.take_over(state, integration, changes).await? {
@@ -135,7 +137,7 @@ impl SavedLanes {
     }
 
     /// Like [`load_for_pipeline`](Self::load_for_pipeline), for an integration that does not continue its running lane.
-    /// The saved lane does not decide that, because it can be out of date.
+    /// The retention is empty, because the running one continues.
     ///
     /// # Errors
     /// When the state cannot be read.
@@ -149,12 +151,14 @@ impl SavedLanes {
     ) -> Result<(Self, Singles), StoreError> {
         let prefix = format!("{}/", integration.name());
         let letters = state.load(Space::DeadLetter, &prefix).await?;
-        let retention = load_retention(state, &prefix, &letters).await?;
         let mut alerts = new_lane(integration);
         start(&mut alerts, integration, state.load(Space::Key, &prefix).await?, now, changes);
         alerts.outbox.avoid_ids(removed.ids_of_other_keys(integration));
         let letters = DeadLetter::requested(&letters);
-        Ok((Self { alerts, retention, letters, is_known: false, is_moved: true }, Singles::default()))
+        Ok((
+            Self { alerts, retention: Retention::default(), letters, is_known: false, is_moved: true },
+            Singles::default(),
+        ))
     }
 }
 
@@ -174,17 +178,6 @@ fn start(
     changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
     let record = lane.saved.insert(LaneRecord { started_at: Some(now), ..LaneRecord::of(integration) });
     changes.push(record.put(alerts_key(integration.name())));
-}
-
-async fn load_retention(
-    state: &dyn StateStore,
-    prefix: &str,
-    letters: &[(String, Bytes)],
-) -> Result<Retention, StoreError> {
-    let mut retention = Retention::default();
-    retention.restore(Space::DeadLetter, letters);
-    retention.restore(Space::History, &state.load(Space::History, prefix).await?);
-    Ok(retention)
 }
 
 impl BatchLane {

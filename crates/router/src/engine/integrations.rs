@@ -3,6 +3,7 @@
 mod call_sequence;
 mod closing;
 mod commands;
+mod drain;
 mod drops;
 mod links;
 mod removal;
@@ -12,6 +13,7 @@ mod sink_issue;
 mod state;
 mod status;
 mod tenant_text;
+mod unsaved;
 
 use std::borrow::Borrow;
 use std::cell::LazyCell;
@@ -75,6 +77,8 @@ pub(super) struct Integrations {
     removed: RemovedIntegrations,
     /// The removed integrations and former destinations that still have running calls, or closes to send. The oldest is first.
     former: Vec<IntegrationState>,
+    /// The removed integrations whose records are not deleted yet, each with the number of that save.
+    deleted_with: BTreeMap<Name, u64>,
     /// The open groups of the integrations that it lacks, during a takeover.
     unclaimed_groups: SavedGroups,
     /// Whether remedies can name the commands of the agent.
@@ -116,6 +120,7 @@ impl Integrations {
             settings: 0,
             removed: removed.map_err(|error| failed("cannot read old integrations", error))?,
             former: Vec::new(),
+            deleted_with: BTreeMap::new(),
             unclaimed_groups: groups,
             has_commands: parts.has_commands,
             is_stopping: false,
@@ -499,8 +504,12 @@ impl Integrations {
         }
     }
 
-    /// Ends the probes, and lets no batch wait for more lines.
-    pub(super) fn begin_stop(&mut self) {
+    /// Ends the probes, and lets no batch wait for more lines. The removals start their closes at `drain_end` at the latest.
+    pub(super) fn begin_stop(&mut self, drain_end: DateTime<Utc>) {
+        self.all
+            .values_mut()
+            .filter_map(|state| state.closing.as_mut())
+            .for_each(|closing| closing.limit_drain(drain_end));
         self.is_stopping = true;
         self.all.values_mut().filter_map(|state| state.batch.as_mut()).for_each(BatchLane::flush);
     }

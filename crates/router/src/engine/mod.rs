@@ -32,7 +32,7 @@ use chrono::{DateTime, Utc};
 use tidegate_delivery::{later, sooner};
 use tidegate_detect::ClusterRounds;
 use tidegate_event::Name;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use self::additions::Additions;
@@ -81,7 +81,7 @@ pub(crate) struct Engine {
 #[derive(Debug)]
 pub(crate) struct Channels {
     pub(crate) inbox: mpsc::Receiver<Input>,
-    pub(crate) requests: mpsc::Receiver<Request>,
+    pub(crate) requests: mpsc::UnboundedReceiver<(Request, Option<OwnedSemaphorePermit>)>,
     pub(crate) stopping: watch::Receiver<bool>,
 }
 
@@ -124,7 +124,7 @@ impl Engine {
                 _ = async { channels.stopping.wait_for(|is_stopping| *is_stopping).await.is_ok() } => break,
                 _ = seconds.tick() => self.tick(),
                 () = self.lease.changed() => {}
-                Some(request) = channels.requests.recv() => self.answer(request, &mut channels.inbox).await,
+                Some((request, _room)) = channels.requests.recv() => self.answer(request, &mut channels.inbox).await,
                 ended = self.storage.ended() => self.written(ended),
                 _ = channels.inbox.recv_many(&mut inputs, INPUTS), if has_room => {
                     inputs.drain(..).for_each(|input| self.take(input));
@@ -166,7 +166,7 @@ impl Engine {
         self.storage.add(self.history.take_review());
         let mut end = self.storage.end_of_bulk().await;
         let deadline = later(self.clocks.steady.now(), grace);
-        self.integrations.begin_stop();
+        self.integrations.begin_stop(later(self.clocks.steady.now(), grace / 2));
         let mut delivered_at = None;
         loop {
             let wake = self.act_and_remove().await;
@@ -286,7 +286,7 @@ impl Engine {
     fn advance_closings(&mut self) -> Option<DateTime<Utc>> {
         let (ledger, now) = (self.issues.ledger(), self.clocks.steady.now());
         let (effects, wake) =
-            self.integrations.advance_closings(ledger, self.storage.saves().next, self.storage.line_counts(), now);
+            self.integrations.advance_closings(ledger, self.storage.saves(), self.storage.line_counts(), now);
         self.apply(effects);
         wake
     }

@@ -20,7 +20,7 @@ impl Handle {
 
     /// Replaces the integration with the same name. If the destination is the same, it continues at its position, with
     /// its receipts. A new destination receives the open issues and the events that wait; nothing changes in the old one,
-    /// and its running calls delay nothing.
+    /// and its running calls delay nothing. A replacement ends a [removal](Self::close_and_remove), but an old destination still gets its closes.
     ///
     /// Open alerts follow the new routes. Another destination or key receives no text from outside the new clusters and routes.
     ///
@@ -43,7 +43,9 @@ impl Handle {
     /// closes nothing.
     ///
     /// A new destination does not wait for the closes. If only the key is new, they end before anything opens, because both
-    /// keys can name the same alert. The router finishes the call if you drop it.
+    /// keys can name the same alert. The router finishes the call if you drop it, but the closes do not survive a crash.
+    ///
+    /// As after `replace`, `escalate_after` starts again for a new destination. An escalated issue has no open page until then.
     ///
     /// # Errors
     /// Those of `replace`. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the former service refuses the credentials,
@@ -67,7 +69,9 @@ impl Handle {
     /// warning has the number of those that it drops. The closes have the same rate limit and retries as other deliveries.
     ///
     /// From this call on, the integration opens no alerts, and its status is [`Failing`](crate::Health::Failing). The router
-    /// finishes the call if you drop it, unless a later `replace` keeps the integration.
+    /// finishes the call if you drop it: it retries the closes for up to six hours, and then removes the integration.
+    ///
+    /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`.
     ///
     /// # Errors
     /// Those of `remove`, or when a store fails. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the service refuses the
@@ -75,7 +79,7 @@ impl Handle {
     /// or `remove` it. If you keep it, a `replace` or a restart opens its alerts again.
     ///
     /// An integration that has not returned after a restart cannot close its alerts. If it has any, the call deletes only its dead
-    /// letters, and fails with `AlertsOpen`.
+    /// letters, and fails with `AlertsOpen`. Otherwise it is the same as `remove`.
     pub async fn close_and_remove(&self, name: impl Into<Name> + Send) -> Result<(), RouterError> {
         self.ask(|reply| Request::CloseAndRemove(name.into(), reply)).await?
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use tidegate_base::Secret;
 use tidegate_event::{Event, EventKind};
-use tidegate_router::{Health, Integration, Policy, RouterErrorKind, Subscription};
+use tidegate_router::{Health, Integration, Policy, RouterBuilder, RouterErrorKind, Subscription};
 use tidegate_sink::{DeliveryId, Profile, SinkErrorKind};
 use tidegate_store::{Change, Space, StateStore};
 use tidegate_testkit::acceptance::Log;
@@ -87,35 +87,121 @@ async fn a_removal_that_has_returned_an_error_leaves_the_decision_to_the_caller(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replacement_keeps_the_integration_unless_the_caller_still_waits() {
-    for (is_dropped_before, is_dropped_after) in [(true, false), (false, true), (false, false)] {
+async fn a_replacement_keeps_the_integration() {
+    for is_dropped in [true, false] {
         let sink = MockSink::with(Profile::new("ops").with_concurrency(4).with_kinds([EventKind::Issue].into()));
         let (_world, router) = with_alert(&sink).await;
         sink.next([SLOW]);
         let handle = router.handle.clone();
         let removal = tokio::spawn(async move { handle.close_and_remove("ops").await });
         wait(1).await;
-        if is_dropped_before {
+        if is_dropped {
             removal.abort();
-            settle().await;
         }
         router.handle.replace(archive(&sink)).await.expect("it exists");
-        if is_dropped_after {
-            removal.abort();
-        }
         wait(10).await;
-        if let Ok(result) = removal.await {
-            result.expect("closed");
-            assert_eq!((health(&router).await, accepted(&sink).len()), (None, 2));
-        } else {
-            assert_eq!(health(&router).await, Some(Health::Working));
-            assert_eq!(accepted(&sink), ["level a open", "level a closed", "level a open"]);
-            assert!(
-                sink.calls()[2].at >= sink.calls()[1].at + Duration::from_secs(2),
-                "it must not overtake the close"
-            );
-        }
+        let error = removal.await.ok().and_then(Result::err).map(|error| error.kind());
+        assert_eq!(error, (!is_dropped).then_some(RouterErrorKind::AlertsOpen));
+        assert_eq!(health(&router).await, Some(Health::Working));
+        assert_eq!(accepted(&sink), ["level a open", "level a closed", "level a open"]);
+        assert!(sink.calls()[2].at >= sink.calls()[1].at + Duration::from_secs(2), "it must not overtake the close");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dropped_removal_gives_up_if_the_closes_cannot_succeed() {
+    for (failure, hours) in [(SinkErrorKind::Gone, 0), (SinkErrorKind::Unauthorized, 6)] {
+        let sink = MockSink::new("ops");
+        let (_world, router) = with_alert(&sink).await;
+        sink.always(Response::Fail(failure));
+        start_and_drop(router.handle.close_and_remove("ops")).await;
+        skip(hours * 3600 + 30).await;
+        assert_eq!((health(&router).await, router.open().await.len()), (None, 1));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_dropped_removals_all_end() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let names: Vec<String> = (0..100).map(|number| number.to_string()).collect();
+    let router =
+        run(names.iter().map(|name| integration(name, &sink)).fold(world.router(), RouterBuilder::with_integration))
+            .await;
+    for name in names {
+        assert!(tokio::task::unconstrained(router.handle.close_and_remove(name)).now_or_never().is_none());
+    }
+    wait(1).await;
+    assert_eq!(health(&router).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_drain_survives_earlier_and_single_failures() {
+    let (failure, slow) = (Response::Fail(SinkErrorKind::Unavailable), Response::Late(Duration::from_secs(4)));
+    for (before, first, then) in [
+        (failure, Response::Accept, Response::Accept),
+        (Response::Fail(SinkErrorKind::Unauthorized), Response::Accept, Response::Accept),
+        (Response::REJECT_BAD, Response::REJECT_BAD, Response::REJECT_BAD),
+        (Response::Accept, failure, slow),
+        (Response::Accept, Response::Throttle(Duration::from_secs(10)), Response::Accept),
+    ] {
+        let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_batch(2)));
+        let router = run(world.router().with_integration(archive(&sink))).await;
+        sink.always(before);
+        router
+            .handle
+            .publish([world.notification("bad", 0), world.line("line"), world.line("line")])
+            .await
+            .expect("saved");
+        skip(600).await;
+        router.publish(world.line("line")).await;
+        sink.always(then).next([first]);
+        router.handle.close_and_remove("ops").await.expect("it has no alerts");
+        assert_eq!(accepted(&sink).iter().filter(|event| *event == "line").count(), 3, "{before:?} {first:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_without_an_alert_does_not_fail_the_closes() {
+    for removes in [true, false] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router().with_integration(archive(&sink))).await;
+        sink.always(Response::Hang);
+        router.publish(world.notification("n", 0)).await;
+        settle().await;
+        let new = archive(&MockSink::new("elsewhere"));
+        let result = if removes {
+            router.handle.close_and_remove("ops").await
+        } else {
+            router.handle.close_and_replace(new).await
+        };
+        result.expect("it has no alerts");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn with_a_failing_store_the_alerts_close_only_if_the_replacement_can_open_them() {
+    for (new, is_sent) in [(keyed("new"), true), (MockSink::new("elsewhere"), false)] {
+        let old = keyed("old");
+        let (world, router) = with_alert(&old).await;
+        world.state.fail_saves(true);
+        assert_eq!(router.handle.close_and_replace(archive(&new)).await.is_ok(), is_sent);
+        wait(5).await;
+        let has = |sink, event: &str| accepted(sink).iter().any(|other| other == event);
+        assert_eq!((has(&old, "level a closed"), has(&new, "level a open")), (is_sent, is_sent));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_integration_that_is_added_at_once_does_not_get_the_dropped_lines() {
+    let (old, new) = (MockSink::new("ops"), MockSink::new("elsewhere"));
+    let (world, router) = with_alert(&old).await;
+    router.publish(world.line("a line")).await;
+    world.state.fail_saves(true);
+    router.handle.remove("ops").await.expect("it exists");
+    router.handle.add(archive(&new).with_policy(Policy::new())).await.expect("removed");
+    world.state.fail_saves(false);
+    wait(10).await;
+    assert_eq!(accepted(&new), ["level a open"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -186,6 +272,8 @@ async fn a_stop_finishes_dropped_calls() {
         let (world, router) = with_alert(&sink).await;
         sink.always(Response::Late(Duration::from_secs(1)));
         if removes {
+            // Their drain would outlast the grace period.
+            router.handle.publish((0..50).map(|_| world.level("a", 0.9))).await.expect("saved");
             start_and_drop(router.handle.close_and_remove("ops")).await;
         } else {
             start_and_drop(router.handle.close_and_replace(archive(&MockSink::new("elsewhere")))).await;
@@ -247,6 +335,7 @@ async fn another_key_opens_its_alerts_after_the_closes_have_ended() {
     let failure = Response::Fail;
     for (response, seconds, error) in [
         (SLOW, 2, None),
+        (Response::Reject, 0, Some(RouterErrorKind::AlertsOpen)),
         (failure(SinkErrorKind::Unauthorized), 0, Some(RouterErrorKind::AlertsOpen)),
         (failure(SinkErrorKind::Unavailable), 90, Some(RouterErrorKind::AlertsOpen)),
     ] {

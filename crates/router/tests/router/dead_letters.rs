@@ -242,3 +242,27 @@ async fn a_removal_deletes_the_letters_of_an_integration_that_has_not_returned()
         assert_eq!(world.records(Space::Lane).is_empty(), stays.is_none());
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_letters_and_their_retry_pass_to_a_new_destination() {
+    for retries in [true, false] {
+        let (world, old, new) = (World::new(), MockSink::new("ops"), MockSink::new("elsewhere"));
+        let all = |sink: &MockSink| Integration::new("ops", sink.clone(), Subscription::new(EventKind::ALL));
+        let router = run(world.router().with_integration(all(&old))).await;
+        old.always(Response::Reject);
+        router.handle.publish([world.notification("n", 0), world.line("a line")]).await.expect("saved");
+        pass_others(&world, &router, &old).await;
+        old.always(Response::Hang);
+        world.state.delay(std::time::Duration::from_millis(20));
+        if retries {
+            router.handle.retry_dead_letters("ops").await.expect("it exists");
+        }
+        router.handle.close_and_replace(all(&new)).await.expect("it exists");
+        wait(10).await;
+        assert_eq!(
+            (accepted(&new).len(), world.records(Space::DeadLetter).len()),
+            if retries { (2, 0) } else { (0, 2) }
+        );
+        assert_eq!(router.leftover().await.into_result().is_ok(), retries);
+    }
+}

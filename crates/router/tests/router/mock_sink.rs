@@ -18,6 +18,8 @@ pub(crate) enum Response {
     /// Rejects the call if it has such an event.
     RejectIf(fn(&Event) -> bool),
     Fail(SinkErrorKind),
+    /// Fails with a rate limit and this `Retry-After`.
+    Throttle(Duration),
     /// Accepts all events after a delay.
     Late(Duration),
     /// Fails after a delay.
@@ -130,6 +132,9 @@ impl Sink for MockSink {
                 return Ok(vec![Outcome::Rejected(Reason::new("invalid")); batch.len()]);
             }
             Response::Fail(kind) => return Err(SinkError::new(kind, "the script")),
+            Response::Throttle(wait) => {
+                return Err(SinkError::new(SinkErrorKind::Throttled, "the script").with_retry_after(wait));
+            }
             Response::Outcomes(count) => return Ok(vec![Outcome::Accepted(None); count]),
             Response::Hang => return std::future::pending().await,
             Response::Panic => panic!("a scripted panic"),

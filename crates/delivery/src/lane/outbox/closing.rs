@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueEvent, IssueState};
+use tidegate_event::{Event, IssueEvent, IssueState};
 
 use super::{Delivered, Outbox, Progress, Waiting};
 use crate::lane::Subject;
@@ -26,6 +26,16 @@ impl Outbox {
             closes.restore_episode(Subject::Issue(last.key.clone()), last.episode, delivered, Some(close), now);
         }
         closes
+    }
+
+    pub(in crate::lane) fn is_sending_issues(&self) -> bool {
+        let mut running = self.calls.values().flat_map(|call| &call.deliveries);
+        running.any(|(_, delivery)| matches!(*delivery.event, Event::Issue(_)))
+    }
+
+    /// Returns whether the service has rejected each event that is left, also as plain text.
+    pub(in crate::lane) fn has_only_rejected(&self) -> bool {
+        self.calls.is_empty() && self.queue.iter().all(|turn| self.rejections.is_waiting(turn.entry))
     }
 }
 

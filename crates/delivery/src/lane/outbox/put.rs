@@ -207,6 +207,12 @@ fn is_current(event: &Event, entry: Option<&Entry>, is_same_destination: bool) -
     let stamp = Stamp::of(event);
     let is_last = |episode: &Episode| episode.delivered.order <= stamp.order;
     match entry {
+        // A new destination has taken it from the queue of the former one.
+        Some(entry)
+            if entry.in_flight.is_none() && entry.head().is_some_and(|(_, waiting)| *waiting.event == *event) =>
+        {
+            true
+        }
         Some(entry) => entry.is_idle() && entry.episode(stamp.episode).is_some_and(is_last),
         // The episode is over, or the notification is old.
         None => matches!(event, Event::Notification(_)) || (stamp.closes && is_same_destination),

@@ -6,19 +6,19 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_delivery::{BatchLane, ClosingLane, Health, RouterError, RouterErrorKind, Unsaved, later};
+use tidegate_delivery::{ClosingLane, Health, RouterError, RouterErrorKind, Unsaved, later};
+use tidegate_detect::Ledger;
 use tidegate_event::IssueEvent;
 use tidegate_store::Position;
 
+use super::drain::Drain;
 use super::state::{IntegrationState, Wake};
 use crate::engine::storage::{LineCounts, Reply, Saves};
 
-/// The longest drain.
-const DRAIN_TIME: Duration = Duration::from_secs(30);
-/// How long deliveries must fail to end the drain. A single failure is retried within this time.
-const DRAIN_FAILURE: Duration = Duration::from_secs(3);
 /// How long the service has to accept the next event. It outlasts a rate limit of one minute.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(90);
+/// How long a removal without a caller retries its closes. It outlasts most outages, but a revoked key fails for good.
+const RETRY_TIME: Duration = Duration::from_hours(6);
 /// The time between two attempts to remove an integration while the store fails. Each can block the engine.
 const REMOVAL_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -29,6 +29,8 @@ pub(super) struct Closing {
     phase: Phase,
     /// `None` until the first calls have ended.
     pub(super) closes: Option<ClosingLane>,
+    /// The closes start after this save, so that a restart opens their alerts again.
+    save: u64,
     /// The end of the bulk log at the drain.
     end: Position,
     /// The callers that wait for the result. Some may be gone.
@@ -39,27 +41,31 @@ pub(super) struct Closing {
 }
 
 /// What follows the closes.
-pub(super) enum Goal {
-    /// The removal.
+enum Goal {
     Remove,
-    /// The removal, but only while a caller waits for it, because the integration was replaced since.
-    RemoveIfAwaited,
     /// Nothing. The caller has received an error, and decides.
     Stay,
-    /// The end of a former destination, with the last events of its open issues and groups.
-    Retire(Vec<IssueEvent>),
+    /// The integration was replaced, and works again. A running close must end first, or it could overtake the new alert.
+    Resume,
+    /// The end of a former destination.
+    Retire {
+        /// The last events of its open issues and groups. They may close before the running calls end.
+        open: Vec<IssueEvent>,
+        /// The save that the new destination waits for. Until then, these are the only alerts.
+        save: u64,
+    },
 }
 
 #[derive(Clone, Copy)]
 enum Phase {
-    /// It delivers the notifications, and the first `lines` logs and metrics of this run. `lines` is `None` once they are written.
-    Draining { until: DateTime<Utc>, lines: Option<u64> },
+    Draining(Drain),
     /// A running call may open an alert, or return its receipt.
     AwaitingCalls,
-    /// The closes start after this save, so that a restart opens their alerts again.
-    Closes { save: u64 },
-    /// The service has accepted all closes.
-    Closed { remove_at: DateTime<Utc> },
+    Closes,
+    /// The service has accepted all closes, or the router has given up.
+    Ended {
+        remove_at: DateTime<Utc>,
+    },
 }
 
 /// The events that an integration sends.
@@ -73,22 +79,18 @@ pub(super) enum Sending {
 }
 
 impl Closing {
-    pub(super) fn new(goal: Goal, now: DateTime<Utc>) -> Self {
+    fn new(goal: Goal, now: DateTime<Utc>) -> Self {
         Self {
             since: now,
             goal,
             phase: Phase::AwaitingCalls,
             closes: None,
+            save: 0,
             end: Position::START,
             callers: Vec::new(),
             tried_at: now,
             has_failed: false,
         }
-    }
-
-    pub(super) fn add_caller(&mut self, caller: Reply) {
-        self.callers.retain(|caller| !caller.is_closed());
-        self.callers.push(caller);
     }
 
     /// Sends the result to the callers. Returns whether one of them still waited.
@@ -103,54 +105,30 @@ impl Closing {
 
     /// Returns whether the integration is to be removed now.
     pub(super) fn is_removable(&self, now: DateTime<Utc>) -> bool {
-        let is_closed = matches!(self.phase, Phase::Closed { remove_at } if remove_at <= now);
-        is_closed && matches!(self.goal, Goal::Remove | Goal::RemoveIfAwaited) && !self.is_revoked()
+        matches!((&self.goal, self.phase), (Goal::Remove, Phase::Ended { remove_at }) if remove_at <= now)
     }
 
-    /// Returns whether a `replace` keeps the integration.
-    fn is_revoked(&self) -> bool {
-        matches!(self.goal, Goal::RemoveIfAwaited) && self.callers.iter().all(Reply::is_closed)
-    }
-
-    /// Records that the integration has new settings, which may have a valid key.
-    pub(super) fn set_replaced(&mut self) {
-        self.goal = Goal::RemoveIfAwaited;
-        self.retry();
-    }
-
-    /// Turns it into the closing of a former destination. Returns that of the new destination, if callers wait for the removal.
-    pub(super) fn retire(&mut self, open: Vec<IssueEvent>, now: DateTime<Utc>) -> Option<Self> {
-        let callers: Vec<_> = self.callers.drain(..).filter(|caller| !caller.is_closed()).collect();
-        *self = Self { closes: self.closes.take(), ..Self::new(Goal::Retire(open), now) };
-        (!callers.is_empty()).then(|| Self { callers, ..Self::new(Goal::RemoveIfAwaited, now) })
-    }
-
-    /// Sends the remaining closes again as soon as no call is running.
-    fn retry(&mut self) {
-        if matches!(self.phase, Phase::Closes { .. } | Phase::Closed { .. }) {
-            self.phase = Phase::AwaitingCalls;
+    /// Ends the drain at `end`, if it would last longer.
+    pub(super) fn limit_drain(&mut self, end: DateTime<Utc>) {
+        if let Phase::Draining(drain) = &mut self.phase {
+            drain.until = drain.until.min(end);
         }
     }
 
-    /// Reports an error. Without a caller who can decide, the removal continues.
+    /// Reports an error. Without a caller who can decide, a removal continues.
     fn fail(&mut self, error: RouterError) {
         self.has_failed = true;
-        let result = Err(error);
-        if self.reply(&result) {
-            if matches!(self.goal, Goal::Remove) {
-                self.goal = Goal::Stay;
-            }
-        } else if let Err(error) = &result {
-            tracing::warn!(
-                error = error as &dyn std::error::Error,
-                "a change of an integration has failed after its caller left"
-            );
+        if !self.reply(&Err(error.clone())) {
+            let error = &error as &dyn std::error::Error;
+            tracing::warn!(error, "a change of an integration has failed after its caller left");
+        } else if matches!(self.goal, Goal::Remove) {
+            self.goal = Goal::Stay;
         }
     }
 
     /// Records that the store has failed during the removal.
     pub(super) fn fail_removal(&mut self, error: RouterError, now: DateTime<Utc>) {
-        self.phase = Phase::Closed { remove_at: later(now, REMOVAL_INTERVAL) };
+        self.phase = Phase::Ended { remove_at: later(now, REMOVAL_INTERVAL) };
         self.fail(error);
     }
 }
@@ -158,123 +136,147 @@ impl Closing {
 impl IntegrationState {
     /// Starts the removal, or adds a caller to it.
     pub(super) fn begin_removal(&mut self, caller: Reply, lines: LineCounts, now: DateTime<Utc>) {
-        let needs_drain = self.closing.as_ref().is_none_or(|closing| closing.has_failed);
-        let closing = self.closing.get_or_insert_with(|| Closing::new(Goal::Remove, now));
-        closing.add_caller(caller);
-        closing.goal = Goal::Remove;
-        closing.tried_at = now;
-        closing.has_failed = false;
-        closing.retry();
-        if needs_drain {
-            closing.phase = Phase::Draining { until: later(now, DRAIN_TIME), lines: Some(lines.taken) };
-            self.alerts.begin_drain(&mut self.gate, now);
-            self.batch.iter_mut().for_each(BatchLane::flush);
-        }
+        let is_running = |closing: &Closing| matches!(closing.goal, Goal::Remove) && !closing.has_failed;
+        let phase = match self.closing.as_ref().filter(|closing| is_running(closing)).map(|closing| closing.phase) {
+            None => Phase::Draining(Drain::begin(self, lines, now)),
+            Some(draining @ Phase::Draining(_)) => draining,
+            // The remaining closes are sent again at once.
+            Some(_) => Phase::AwaitingCalls,
+        };
+        let mut closing = self.closing.take().unwrap_or_else(|| Closing::new(Goal::Remove, now));
+        closing.callers.retain(|caller| !caller.is_closed());
+        closing.callers.push(caller);
+        self.closing = Some(Closing { goal: Goal::Remove, phase, tried_at: now, has_failed: false, ..closing });
+    }
+
+    /// Ends a removal, because the integration was replaced.
+    pub(super) fn revoke_removal(&mut self) {
+        let Some(closing) = &mut self.closing else { return };
+        let context = format!("`{}` was replaced during its removal, and stays", self.integration.name());
+        closing.reply(&Err(RouterError::new(RouterErrorKind::AlertsOpen, context)));
+        (closing.goal, closing.phase) = (Goal::Resume, Phase::AwaitingCalls);
+        Drain::end(self);
+    }
+
+    /// Starts to close the alerts of a former destination, or continues the closes of a removal there.
+    pub(super) fn begin_retirement(&mut self, caller: Option<Reply>, ledger: &Ledger, save: u64, now: DateTime<Utc>) {
+        self.revoke_removal();
+        let open = ledger.open().chain(self.pipeline.open_groups());
+        let open = open.filter(|issue| self.alerts.has_issue(&issue.key, issue.episode)).cloned().collect();
+        let (closes, closes_save) = self.closing.take().map_or((None, 0), |closing| (closing.closes, closing.save));
+        let callers = caller.into_iter().collect();
+        self.closing =
+            Some(Closing { closes, save: closes_save, callers, ..Closing::new(Goal::Retire { open, save }, now) });
     }
 
     pub(super) fn sending(&self, saves: Saves) -> Sending {
         let Some(closing) = &self.closing else { return Sending::Everything };
-        match closing.phase {
-            _ if closing.is_revoked() => Sending::Nothing,
-            Phase::Draining { .. } => Sending::Drain,
-            Phase::Closes { save } if save <= saves.durable || saves.unsaved != Unsaved::Wait => Sending::Closes,
-            Phase::AwaitingCalls | Phase::Closes { .. } | Phase::Closed { .. } => Sending::Nothing,
+        match (closing.phase, &closing.goal) {
+            (Phase::Draining(_), _) => Sending::Drain,
+            (_, Goal::Retire { save, .. }) if *save > saves.durable => Sending::Nothing,
+            (Phase::Closes, _) if closing.save <= saves.durable || saves.unsaved != Unsaved::Wait => Sending::Closes,
+            (Phase::AwaitingCalls | Phase::Closes | Phase::Ended { .. }, _) => Sending::Nothing,
         }
     }
 
     /// Ends the drain if that is due. Returns its deadline otherwise.
-    pub(super) fn check_drain(&mut self, counts: LineCounts, now: DateTime<Utc>) -> Wake {
+    pub(super) fn check_drain(&mut self, lines: LineCounts, now: DateTime<Utc>) -> Wake {
+        let Phase::Draining(mut drain) = self.closing.as_ref()?.phase else { return None };
+        let continues = drain.check(self, lines, now);
+        if !continues {
+            Drain::end(self);
+        }
         let closing = self.closing.as_mut()?;
-        let Phase::Draining { until, lines } = &mut closing.phase else { return None };
-        if lines.is_some() {
-            closing.end = counts.end;
-            lines.take_if(|lines| *lines <= counts.written);
-        }
-        let has_lines = self.batch.as_ref().is_some_and(|batch| lines.is_some() || !batch.has_delivered(closing.end));
-        let has_events = has_lines || !self.alerts.is_drained();
-        let until = *until;
-        if has_events && now < until && !self.gate.has_failed_for(DRAIN_FAILURE, now) && !closing.is_revoked() {
-            return Some(until);
-        }
-        closing.phase = Phase::AwaitingCalls;
-        self.end_drain();
-        None
+        closing.end = drain.end;
+        closing.phase = if continues { Phase::Draining(drain) } else { Phase::AwaitingCalls };
+        continues.then_some(drain.until)
     }
 
-    fn end_drain(&mut self) {
-        self.alerts.end_drain();
-        self.batch.iter_mut().for_each(BatchLane::end_flush);
-    }
-
-    /// Lets it work again if a `replace` keeps it. A running close must end first, or it could overtake the new alert.
-    pub(super) fn check_revocation(&mut self) {
-        let is_idle = self.gate.in_flight() == 0;
-        if self.closing.take_if(|closing| closing.is_revoked() && (is_idle || closing.closes.is_none())).is_some() {
-            self.end_drain();
-        }
-    }
-
-    /// Starts the closes once no call is running. Returns whether they are new. `save`: the number of the next save.
-    pub(super) fn start_closes<'a>(
-        &mut self,
-        open: impl Iterator<Item = &'a IssueEvent>,
-        save: u64,
-        now: DateTime<Utc>,
-    ) -> Option<bool> {
-        let closing = self.closing.as_mut().filter(|closing| matches!(closing.phase, Phase::AwaitingCalls))?;
-        if self.gate.in_flight() > 0 {
-            return None;
-        }
+    /// Continues once the running calls have ended. Returns whether it has created the closes. `save`: the number of the next save.
+    pub(super) fn check_calls(&mut self, ledger: &Ledger, save: u64, now: DateTime<Utc>) -> bool {
+        let awaits_calls = |closing: &&mut Closing| matches!(closing.phase, Phase::AwaitingCalls);
+        let Some(closing) = self.closing.as_mut().filter(awaits_calls) else { return false };
         let is_new = closing.closes.is_none();
-        let closes = closing.closes.get_or_insert_with(|| match &closing.goal {
-            Goal::Retire(open) => ClosingLane::new(&self.alerts, open.iter(), now),
-            _ => {
-                // Unifies the lifetimes.
-                let open: Vec<&IssueEvent> = open.collect();
-                ClosingLane::new(&self.alerts, open.into_iter().chain(self.pipeline.open_groups()), now)
+        let closes = match (&closing.goal, &mut closing.closes) {
+            (Goal::Resume, closes) => {
+                if !closes.as_ref().is_some_and(ClosingLane::is_sending) {
+                    self.closing = None;
+                }
+                return false;
             }
-        });
+            (_, Some(closes)) => closes,
+            _ if self.alerts.is_sending_issues() => return false,
+            (Goal::Retire { open, .. }, closes) => closes.insert(ClosingLane::new(&self.alerts, open.iter(), now)),
+            (Goal::Remove | Goal::Stay, closes) => {
+                closes.insert(ClosingLane::new(&self.alerts, ledger.open().chain(self.pipeline.open_groups()), now))
+            }
+        };
         closes.retry(&mut self.gate, now);
-        closing.phase = Phase::Closes { save };
+        if is_new {
+            closing.save = save;
+        }
+        closing.phase = Phase::Closes;
         closing.tried_at = now;
-        Some(is_new)
+        is_new
     }
 
     /// Records the success or the failure of the closes. Returns when they time out.
-    pub(super) fn check_closes(&mut self, now: DateTime<Utc>) -> Wake {
+    pub(super) fn check_closes(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
         let closing = self.closing.as_ref()?;
-        let deadline =
-            later(self.results.last_success.map_or(closing.tried_at, |at| at.max(closing.tried_at)), CLOSE_TIMEOUT);
-        let is_paused = matches!(self.gate.health(), Health::Paused { .. } | Health::Stopped { .. });
-        let has_failed = match (closing.phase, &closing.closes) {
-            (Phase::Draining { .. } | Phase::Closed { .. }, _) => return None,
-            (Phase::Closes { .. }, Some(closes)) if closes.open_alerts() == 0 => {
-                self.closing.as_mut()?.phase = Phase::Closed { remove_at: now };
-                return None;
+        let progress_at = self.results.last_success.map_or(closing.tried_at, |at| at.max(closing.tried_at));
+        let deadline = later(progress_at, CLOSE_TIMEOUT);
+        let health = self.gate.health();
+        let is_refused = matches!(health, Health::Paused { .. } | Health::Stopped { .. });
+        let has_failed = match (&closing.goal, closing.phase, &closing.closes) {
+            (Goal::Resume, ..) | (_, Phase::Draining(_) | Phase::Ended { .. }, _) => return None,
+            (_, Phase::Closes, Some(closes)) if closes.open_alerts() == 0 => return self.end_closes(now),
+            (Goal::Remove, _, closes) if closing.has_failed => {
+                let is_final =
+                    matches!(health, Health::Stopped { .. }) || closes.as_ref().is_some_and(ClosingLane::is_finished);
+                if !is_final && now < later(progress_at, RETRY_TIME) {
+                    return None;
+                }
+                tracing::warn!(integration = %self.integration.name(), "removing the integration, although it has open alerts");
+                return self.end_closes(now);
             }
             _ if closing.has_failed => return None,
-            (Phase::Closes { .. }, Some(closes)) => is_paused || closes.is_finished() || now >= deadline,
-            (Phase::AwaitingCalls | Phase::Closes { .. }, _) => now >= deadline,
+            // A new key must not wait for the retries of a rejected close.
+            (Goal::Retire { .. }, Phase::Closes, Some(closes)) => is_refused || closes.has_tried_all(),
+            (_, Phase::Closes, Some(closes)) => is_refused || closes.is_finished(),
+            (_, Phase::AwaitingCalls | Phase::Closes, _) => false,
         };
-        if !has_failed {
+        if !has_failed && now < deadline {
             return Some(deadline);
         }
+        let error = self.closing_error(saves);
+        self.closing.as_mut()?.fail(error);
+        None
+    }
+
+    fn end_closes(&mut self, now: DateTime<Utc>) -> Wake {
+        self.closing.as_mut()?.phase = Phase::Ended { remove_at: now };
+        None
+    }
+
+    fn closing_error(&self, saves: Saves) -> RouterError {
         let reason = self.delivery_error().or_else(|| self.results.last_error.clone().map(|(_, why)| why));
         let reason = reason.as_deref().unwrap_or("the service does not respond");
         let name = self.integration.name();
-        let context = match closing.goal {
-            Goal::Retire(_) => {
+        let context = match self.closing.as_ref().map(|closing| &closing.goal) {
+            Some(Goal::Retire { save, .. }) if *save > saves.durable => {
+                format!("replaced `{name}`, but the store fails, so its new destination receives no alerts yet")
+            }
+            Some(Goal::Retire { .. }) => {
                 format!("replaced `{name}`, but cannot close the alerts in its former destination ({reason})")
             }
             _ => format!("cannot close the alerts of `{name}` ({reason})"),
         };
-        self.closing.as_mut()?.fail(RouterError::new(RouterErrorKind::AlertsOpen, context));
-        None
+        RouterError::new(RouterErrorKind::AlertsOpen, context)
     }
 
     /// Ends the closing of a former destination after its success or failure. Later closes could end the new alerts.
     pub(super) fn end_retirement(&mut self) {
-        let has_ended = |closing: &mut Closing| closing.has_failed || matches!(closing.phase, Phase::Closed { .. });
+        let has_ended = |closing: &mut Closing| closing.has_failed || matches!(closing.phase, Phase::Ended { .. });
         if let Some(mut closing) = self.closing.take_if(has_ended) {
             closing.reply(&Ok(()));
         }

@@ -1,6 +1,5 @@
 //! Adds and replaces integrations, and lets them deliver events again.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,11 +10,12 @@ use tidegate_delivery::{
 };
 use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, Name};
-use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
+use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
 use super::Integrations;
 use super::removal::FormerAlerts;
 use super::state::{IntegrationState, TaskResult};
+use super::unsaved::WithUnsaved;
 use crate::engine::effects::Effects;
 use crate::engine::issues::Latest;
 
@@ -72,9 +72,11 @@ impl Integrations {
         latest: Latest<'_>,
     ) -> Result<Effects, StoreError> {
         let now = self.stores.clock.now();
-        let state = &*self.stores.state;
-        let integration = SavedLanes::locate(state, integration.in_shard(self.shard.clone())).await?;
         let name = integration.name().clone();
+        // Other unsaved deletions are from the start, and an integration that is added right after it continues those records.
+        let is_changed = self.all.contains_key(&name) || self.deleted_with.contains_key(&name);
+        let state = &WithUnsaved { store: &*self.stores.state, changes: if is_changed { &save.unsaved } else { &[] } };
+        let integration = SavedLanes::locate(state, integration.in_shard(self.shard.clone())).await?;
         let mut effects = Effects::default();
         let changes = &mut effects.changes;
         let (saved, singles) = if self.all.contains_key(&name) {
@@ -84,8 +86,7 @@ impl Integrations {
             SavedLanes::load_for_pipeline(state, &integration, events, removed, is_changing, now, changes).await?
         };
         let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
-        let is_deleted = save.unsaved.iter().rev().find_map(|change| alerts.is_deleted_by(change)) == Some(true);
-        if !is_known || is_deleted {
+        if !is_known {
             // With the time, because a program can have a fixed seed.
             let salt = self.random.clone().below(u64::MAX) ^ now.timestamp_micros().unsigned_abs();
             changes.extend(alerts.set_id_salt(salt));
@@ -100,7 +101,11 @@ impl Integrations {
         pipeline.resume(singles);
         self.settings += 1;
         // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
-        let saved_with = if is_moved { save.number } else { 0 };
+        let saved_with = match self.all.get(&name) {
+            Some(before) if before.alerts.continues_as(&integration) => before.saved_with,
+            _ if is_moved => save.number,
+            _ => 0,
+        };
         let gate = self.new_gate(&integration);
         let version = (self.settings, saved_with);
         let limits = (gate, self.lease.clone());
@@ -198,7 +203,7 @@ impl Integrations {
         name: &Name,
         latest: Latest<'_>,
     ) -> Result<Effects, RouterError> {
-        let records = self.read_letters(name).await?;
+        let records = self.read_letters(name, &[]).await?;
         let mut effects = Effects::default();
         self.offer_letters(name, DeadLetter::requested(&records), latest, &mut effects);
         Ok(effects)
@@ -211,14 +216,8 @@ impl Integrations {
         save: NextSave,
         latest: Latest<'_>,
     ) -> Result<(Effects, usize), RouterError> {
-        let mut records: BTreeMap<_, _> = self.read_letters(name).await?.into_iter().collect();
         // Delivered letters must not come back.
-        for Change { key, value, .. } in save.unsaved.into_iter().filter(|change| change.space == Space::DeadLetter) {
-            match value {
-                Some(value) => records.insert(key, value),
-                None => records.remove(&key),
-            };
-        }
+        let records = self.read_letters(name, &save.unsaved).await?;
         let mut letters: Vec<_> = records.iter().filter_map(|(key, bytes)| DeadLetter::read(key, bytes).ok()).collect();
         letters.sort_by_key(|letter| letter.at);
         let new = letters.iter_mut().filter(|letter| letter.asked.is_none());
@@ -228,9 +227,10 @@ impl Integrations {
         Ok((effects, count))
     }
 
-    async fn read_letters(&mut self, name: &Name) -> Result<Vec<(String, Bytes)>, RouterError> {
+    async fn read_letters(&mut self, name: &Name, changes: &[Change]) -> Result<Vec<(String, Bytes)>, RouterError> {
         self.find(name)?;
-        let records = in_time(self.stores.state.load(Space::DeadLetter, &format!("{name}/"))).await;
+        let state = WithUnsaved { store: &*self.stores.state, changes };
+        let records = in_time(state.load(Space::DeadLetter, &format!("{name}/"))).await;
         records.map_err(|error| failed("cannot read the dead letters", error))
     }
 

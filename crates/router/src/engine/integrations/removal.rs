@@ -1,19 +1,17 @@
 //! Removes integrations, and keeps former destinations until their calls and closes have ended.
 
-use std::collections::BTreeMap;
-
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{RouterError, RouterErrorKind, deletions, sooner, validate_name};
 use tidegate_detect::Ledger;
 use tidegate_event::Name;
 use tidegate_store::{Change, Space};
 
-use super::closing::{Closing, Goal};
 use super::commands::{in_time, not_found, unchanged};
 use super::state::{IntegrationState, Wake};
+use super::unsaved::WithUnsaved;
 use super::{Integrations, NextSave};
 use crate::engine::effects::Effects;
-use crate::engine::storage::{LineCounts, Reply};
+use crate::engine::storage::{LineCounts, Reply, Saves};
 
 /// What happens to the alerts in the former destination of a replaced integration.
 pub(in crate::engine) enum FormerAlerts {
@@ -27,6 +25,7 @@ impl Integrations {
     pub(in crate::engine) async fn remove(&mut self, name: &Name, save: &NextSave) -> Result<Effects, RouterError> {
         let mut effects = Effects::of_changes(self.deletions(name, save).await?);
         self.removed.remove(name);
+        self.deleted_with.insert(name.clone(), save.number);
         if let Some(mut removed) = self.all.remove(name) {
             removed.log_dropped();
             let result =
@@ -50,15 +49,8 @@ impl Integrations {
     async fn deletions(&self, name: &Name, save: &NextSave) -> Result<Vec<Change>, RouterError> {
         // A name with a slash would select the records of another integration.
         validate_name("integration", name).map_err(|_| not_found(name))?;
-        let stored = in_time(deletions(&*self.stores.state, name)).await.map_err(|error| unchanged(name, error))?;
-        let stored = stored.iter().map(|change| ((change.space, &change.key), true));
-        let unsaved = save.unsaved.iter().map(|change| ((change.space, &change.key), change.value.is_some()));
-        let exists: BTreeMap<_, _> = stored.chain(unsaved).collect();
-        let deletions: Vec<_> = exists
-            .into_iter()
-            .filter(|(_, exists)| *exists)
-            .map(|((space, key), _)| Change::delete(space, key.clone()))
-            .collect();
+        let state = WithUnsaved { store: &*self.stores.state, changes: &save.unsaved };
+        let deletions = in_time(deletions(&state, name)).await.map_err(|error| unchanged(name, error))?;
         if deletions.is_empty() && !self.contains(name) { Err(not_found(name)) } else { Ok(deletions) }
     }
 
@@ -100,23 +92,16 @@ impl Integrations {
         ledger: &Ledger,
         effects: &mut Effects,
     ) {
-        let now = self.stores.clock.now();
         let caller = match alerts {
             FormerAlerts::Keep => None,
             FormerAlerts::Close(caller) => caller.take(),
         };
-        let mut removal = None;
-        if caller.is_some() || before.closing.is_some() {
-            // These may close before the running calls end.
-            let open = ledger.open().chain(before.pipeline.open_groups());
-            let open = open.filter(|issue| before.alerts.has_issue(&issue.key, issue.episode)).cloned().collect();
-            let closing = before.closing.get_or_insert_with(|| Closing::new(Goal::Stay, now));
-            removal = closing.retire(open, now);
-            caller.into_iter().for_each(|caller| closing.add_caller(caller));
-        }
         if let Some(successor) = self.all.get_mut(before.integration.name()) {
-            successor.closing = removal;
             successor.earlier_rejections = before.rejected();
+            successor.retention = std::mem::take(&mut before.retention);
+            if caller.is_some() || before.closing.is_some() {
+                before.begin_retirement(caller, ledger, successor.saved_with, self.stores.clock.now());
+            }
         }
         self.retire(before, effects);
     }
@@ -135,28 +120,25 @@ impl Integrations {
     pub(in crate::engine) fn advance_closings(
         &mut self,
         ledger: &Ledger,
-        next_save: u64,
+        saves: Saves,
         lines: LineCounts,
         now: DateTime<Utc>,
     ) -> (Effects, Wake) {
+        self.deleted_with.retain(|_, save| *save > saves.durable);
         let (mut effects, mut wake) = (Effects::default(), None);
         let mut closed = Vec::new();
-        for state in self.all.values_mut().chain(&mut self.former).filter(|state| state.closing.is_some()) {
+        for state in self.all.values_mut().filter(|state| state.closing.is_some()) {
             wake = sooner(wake, state.check_drain(lines, now));
-            state.check_revocation();
-            if let Some(is_new) = state.start_closes(ledger.open(), next_save, now) {
-                effects.needs_save = true;
-                closed.extend(is_new.then(|| (state.integration.name().clone(), state.first_settings)));
-            }
-            wake = sooner(wake, state.check_closes(now));
-            // A failure ends the wait of the callers.
-            state.check_revocation();
+            closed.extend(state.check_calls(ledger, saves.next, now).then(|| state.integration.name().clone()));
+            wake = sooner(wake, state.check_closes(saves, now));
         }
-        for (name, settings) in closed {
-            if self.all.get(&name).is_some_and(|state| state.first_settings == settings) {
-                // These wait in the lane, and restore the alerts if the integration stays.
-                self.offer_open(&name, ledger, &mut effects);
-            }
+        for name in closed {
+            // These wait in the lane, and restore the alerts if the integration stays.
+            self.offer_open(&name, ledger, &mut effects);
+        }
+        for former in &mut self.former {
+            effects.needs_save |= former.check_calls(ledger, saves.next, now);
+            wake = sooner(wake, former.check_closes(saves, now));
         }
         self.former.iter_mut().for_each(IntegrationState::end_retirement);
         self.former.retain(IntegrationState::is_busy);

@@ -65,7 +65,7 @@ pub(super) struct IntegrationState {
     /// destination.
     pub(super) first_settings: u64,
     /// The number of the save with its destination.
-    saved_with: u64,
+    pub(super) saved_with: u64,
     pub(super) gate: Gate,
     lease: LeaseWatch,
     pub(super) alerts: AlertLane,
@@ -134,7 +134,7 @@ impl IntegrationState {
     /// Applies a changed configuration with the same destination. Running deliveries continue.
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
         self.settings = settings;
-        self.closing.iter_mut().for_each(Closing::set_replaced);
+        self.revoke_removal();
         self.series = SeriesCount::default();
         self.has_accepted = false;
         self.alerts.configure(&integration);
