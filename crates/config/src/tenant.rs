@@ -25,7 +25,8 @@ impl Registry {
     /// Builds the integration `name` from the `settings` that a tenant has entered: an object with the keys of an `[[integration]]`.
     ///
     /// The integration has the [scope](tidegate_router::Subscription::with_tenant_scope) of `tenant`, with its `clusters`. The key
-    /// `cluster_ids` can select some of them; absent or empty, it selects all. So remove a deleted cluster from that key too.
+    /// `cluster_ids` can select some of them; absent or empty, it selects all. Another cluster is an error, so remove a
+    /// deleted one from that key. If it was the only one there, delete the integration, or it would get all others.
     ///
     /// The settings cannot use anything of the machine. These are errors:
     /// - `{"env": …}` and `{"file": …}` at any depth, paths and templates;
@@ -33,7 +34,8 @@ impl Registry {
     /// - for AWS, `profile`, and a missing `region`, `access_key_id` or `secret_access_key`.
     ///
     /// **Your program must limit the URLs and hosts**, or a tenant can send requests into your network. In a custom sink, declare each
-    /// path as a [`PathConfig`](crate::PathConfig): its plain strings and its defaults are not checked.
+    /// path as a [`PathConfig`](crate::PathConfig): its plain strings and its defaults are not checked. The machine's proxy, CA
+    /// certificates and AWS endpoint settings still apply.
     ///
     /// ```
     /// use serde_json::json;
@@ -50,8 +52,10 @@ impl Registry {
     /// ```
     ///
     /// # Errors
-    /// All errors in the settings, each with its [key](ConfigError::key). They can have up to 256 KiB and 32 levels, and `null`
-    /// counts as an absent key.
+    /// The first error of each [key](ConfigError::key). A sink's own checks can stop at their first error, and a key within
+    /// `#[serde(flatten)]` is unknown. Unlike a file, valid settings get no warnings.
+    ///
+    /// The settings can have up to 256 KiB and 32 levels. `null` counts as an absent key.
     pub fn tenant_integration<N: Into<Name>>(
         &self,
         name: &str,
@@ -92,8 +96,9 @@ fn check_clusters(report: &Report<'_>, node: &Node, clusters: &BTreeSet<Name>) {
     let ignored = Report::new(report.document);
     let selected = Section::new(&ignored, node, &[], "").common::<Vec<String>>(CLUSTER_IDS).unwrap_or_default();
     let section = Section::new(report, node, &[], "");
-    for cluster in selected.iter().filter(|cluster| !clusters.contains(cluster.as_str())) {
-        let message = format!("`{CLUSTER_IDS}` has the unknown cluster {cluster:?}; remove it");
+    let unknown: Vec<_> = selected.iter().filter(|cluster| !clusters.contains(cluster.as_str())).collect();
+    if !unknown.is_empty() {
+        let message = format!("`{CLUSTER_IDS}` has unknown clusters: {unknown:?}; remove them");
         report.record(Problem::new(ConfigErrorKind::InvalidValue, section.span_of(CLUSTER_IDS), message));
     }
 }

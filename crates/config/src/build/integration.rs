@@ -60,7 +60,8 @@ impl Builder<'_> {
             names.check(&section, &name);
             section.name = name;
         }
-        let word = section.required::<String>("sink", "\"console\"");
+        let example = if self.report.document.is_untrusted { "\"slack\"" } else { "\"console\"" };
+        let word = section.required::<String>("sink", example);
         let subscription = subscription(&section);
         let mut policy = policy(&section);
         let new_issues = section.common::<u16>("new_issues_per_minute");

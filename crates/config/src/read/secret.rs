@@ -27,7 +27,7 @@ pub(super) fn read<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result
             reader.scope.report.secrets.borrow_mut().push(Secret::literal(text));
             visitor.visit_str(text)
         }
-        Value::Table(table) => match table.entries.as_slice() {
+        Value::Table(table) if !reader.scope.report.document.is_untrusted => match table.entries.as_slice() {
             [(key, node)] => read_external(reader, key, node, visitor),
             _ => Err(ReadError::new(ConfigErrorKind::InvalidValue, "a secret needs exactly one key, `env` or `file`")),
         },

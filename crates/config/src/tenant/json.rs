@@ -105,7 +105,7 @@ impl Converter<'_> {
             self.refuse(
                 &span,
                 format!(
-                    "`{path}` is an object with the single key `{name}`, which is not allowed; enter the value itself"
+                    "`{path}` is an object with the single key `{name}`, which is not allowed; enter a secret as text, or give other objects a second key"
                 ),
             );
             return None;

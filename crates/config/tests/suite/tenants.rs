@@ -235,13 +235,16 @@ fn each_error_has_its_key_and_advice_that_a_tenant_can_follow() {
     assert_eq!(keys(&settings), expected);
     for (sink, valid) in valid_settings(&registry) {
         for key in valid.as_object().expect("an object").keys() {
-            for value in [Value::Null, json!(true)] {
+            for value in [Value::Null, json!(true), json!({})] {
                 let mut settings = valid.clone();
                 settings[key] = value;
                 let Err(errors) = build(&registry, &settings) else { continue };
                 let text = errors.to_string();
                 assert!(errors.iter().all(|error| error.key().is_some()), "{sink}: {text}");
-                assert!(!text.contains("{ env") && !text.contains("{ file"), "{sink}: {text}");
+                assert!(
+                    ["{ env", "{ file", "`env`", "console"].iter().all(|advice| !text.contains(advice)),
+                    "{sink}: {text}"
+                );
             }
         }
     }

@@ -21,11 +21,9 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     pub(super) async fn check_network(&self) {
         println!("network faults");
         let rig = self.rig().await;
-        let url = rig.server.url();
-        if has_port(&url) {
-            let scheme = url.split(':').next().unwrap_or_default();
-            let port = ClosedPort::reserve();
-            let sink = (self.sink)(&port.url().replacen("http", scheme, 1));
+        let port = ClosedPort::reserve();
+        if let Some(url) = with_port(&rig.server.url(), &port.url()) {
+            let sink = (self.sink)(&url);
             assert_delivery_unreachable(&sink).await;
             if !has_offline_probe(&rig).await {
                 assert_probe_unreachable(&sink).await;
@@ -116,11 +114,14 @@ pub async fn assert_unreachable<S: Sink>(sink: impl FnOnce(&str) -> S) {
     assert_probe_unreachable(&sink).await;
 }
 
-/// Returns whether an address has a port. `sqlite::memory:` and `unix:///run/queue` have none.
-fn has_port(url: &str) -> bool {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#', ';']).next().unwrap_or_default();
-    authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
+/// Returns the HTTP URL `other` with the scheme of `url`; `None` if that has no port.
+fn with_port(url: &str, other: &str) -> Option<String> {
+    let address = other.trim_start_matches("http://");
+    let Some((scheme, rest)) = url.split_once("://") else {
+        return url.replace("localhost", "127.0.0.1").parse::<SocketAddr>().is_ok().then(|| address.to_owned());
+    };
+    let (_, port) = rest.split(['/', '?', '#', ';']).next()?.rsplit_once(':')?;
+    port.parse::<u16>().is_ok().then(|| format!("{scheme}://{address}"))
 }
 
 async fn assert_delivery_unreachable(sink: &impl Sink) {
@@ -181,5 +182,20 @@ impl ClosedPort {
     /// Returns `http://127.0.0.1:<port>`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_port;
+
+    #[test]
+    fn only_an_address_with_a_port_gets_another() {
+        for url in ["sqlite::memory:", "memory:7", "unix:///run/queue:1", "postgres://user:1@host/0", "table"] {
+            assert_eq!(with_port(url, "http://127.0.0.1:9"), None, "{url}");
+        }
+        for (url, expected) in [("smtp://[::1]:25/a", "smtp://127.0.0.1:9"), ("localhost:25", "127.0.0.1:9")] {
+            assert_eq!(with_port(url, "http://127.0.0.1:9").as_deref(), Some(expected));
+        }
     }
 }
