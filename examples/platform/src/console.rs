@@ -1,6 +1,4 @@
 //! The routes with which a tenant manages its integrations. A real platform authenticates the tenant first.
-//!
-//! Each handler changes the database before it calls the router, which finishes the call if the client disconnects.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +9,9 @@ use axum::routing::post;
 use tidegate::router::{IntegrationStatus, RouterError, RouterErrorKind, send_test};
 use tidegate::serde_json::Value;
 use tidegate::{Handle, Integration};
+use tokio::sync::OwnedMutexGuard;
 
+use crate::integrations;
 use crate::tenant::{Database, Tenant};
 
 /// The keys with a URL in the offered sinks.
@@ -21,8 +21,9 @@ const URL_KEYS: [&str; 2] = ["endpoint", "webhook_url"];
 pub(crate) struct Console {
     pub(crate) router: Handle,
     pub(crate) database: Database,
-    /// The only values of the [`URL_KEYS`]. With any URL, a tenant could send requests into the platform's network.
-    pub(crate) allowed_urls: Vec<String>,
+    /// The services for the [`URL_KEYS`], such as `https://hooks.slack.com`. With any URL, a tenant could send requests into the
+    /// platform's network.
+    pub(crate) allowed_origins: Vec<String>,
 }
 
 /// The name of the tenant, and the ID of the integration.
@@ -43,21 +44,13 @@ async fn create(
     Path((tenant, id)): Ids,
     Json(settings): Json<Value>,
 ) -> Result<StatusCode, Failure> {
-    if console.find(&tenant, &id).is_ok() {
+    let mut tenant = console.lock(&tenant).await?;
+    if tenant.integrations.contains_key(&id) {
         return Err(failure(StatusCode::CONFLICT, "the integration exists already"));
     }
-    let integration = console.save(&tenant, &id, settings)?;
-    let result = match console.router.add(integration.clone()).await {
-        // Its deletion still closes alerts. This keeps it.
-        Err(error) if error.kind() == RouterErrorKind::InvalidName => {
-            console.router.close_and_replace(integration).await
-        }
-        result => result,
-    };
-    if result.as_ref().is_err_and(|error| error.kind() != RouterErrorKind::AlertsOpen) {
-        console.database.update(&tenant, |tenant| drop(tenant.integrations.remove(&id)));
-    }
-    result.map(|()| StatusCode::CREATED).map_err(|error| router_failure(&error))
+    console.build(&tenant, &id, &settings)?;
+    tenant.integrations.insert(id.clone(), settings);
+    console.apply(tenant, id).await.map(|()| StatusCode::CREATED)
 }
 
 async fn edit(
@@ -65,82 +58,73 @@ async fn edit(
     Path((tenant, id)): Ids,
     Json(settings): Json<Value>,
 ) -> Result<(), Failure> {
-    console.find(&tenant, &id)?;
-    let integration = console.save(&tenant, &id, settings)?;
-    let result = match console.router.close_and_replace(integration.clone()).await {
-        // Its former settings were invalid at the start.
-        Err(error) if error.kind() == RouterErrorKind::NotFound => console.router.add(integration).await,
-        result => result,
-    };
-    result.map_err(|error| router_failure(&error))
+    let mut tenant = console.find(&tenant, &id).await?;
+    console.build(&tenant, &id, &settings)?;
+    tenant.integrations.insert(id.clone(), settings);
+    console.apply(tenant, id).await
 }
 
 async fn delete(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<(), Failure> {
-    let name = console.find(&tenant, &id)?.integration_name(&id);
-    console.database.update(&tenant, |tenant| drop(tenant.integrations.remove(&id)));
-    remove_integration(&console.router, &name).await.map_err(|error| router_failure(&error))
+    let mut tenant = console.find(&tenant, &id).await?;
+    tenant.integrations.remove(&id);
+    console.apply(tenant, id).await
 }
 
-/// Removes an integration, even if it cannot close its alerts. It then returns that error.
-pub(crate) async fn remove_integration(router: &Handle, name: &str) -> Result<(), RouterError> {
-    match router.close_and_remove(name).await {
-        // The tenant has revoked its key, or its service has failed for 90 s.
-        Err(error) if error.kind() == RouterErrorKind::AlertsOpen => router.remove(name).await.and(Err(error)),
-        Err(error) if error.kind() == RouterErrorKind::NotFound => Ok(()),
-        result => result,
-    }
-}
-
-async fn status(
-    State(console): State<Console>,
-    Path((tenant, id)): Ids,
-) -> Result<Json<Option<IntegrationStatus>>, Failure> {
-    let name = console.find(&tenant, &id)?.integration_name(&id);
+async fn status(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json<IntegrationStatus>, Failure> {
+    let name = console.find(&tenant, &id).await?.integration_name(&id);
     let snapshot = console.router.snapshot().await.map_err(|error| router_failure(&error))?;
-    Ok(Json(snapshot.integrations.into_iter().find(|status| *status.name == name)))
+    let status = snapshot.integrations.into_iter().find(|status| *status.name == name);
+    status
+        .map(Json)
+        .ok_or_else(|| failure(StatusCode::CONFLICT, "the integration does not run; save its settings again"))
 }
 
 async fn test(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<(), Failure> {
-    let tenant = console.find(&tenant, &id)?;
+    let tenant = console.find(&tenant, &id).await?;
     let integration = console.build(&tenant, &id, &tenant.integrations[&id])?;
-    // In a task, so that the test issue closes if the client disconnects.
-    let test = tokio::spawn(async move {
+    drop(tenant);
+    finish(async move {
         let mut outcome = Ok(());
         send_test(&integration, None, |_, result| outcome = outcome.clone().and(result)).await;
-        outcome
-    });
-    let outcome = test.await.map_err(|error| failure(StatusCode::INTERNAL_SERVER_ERROR, error))?;
-    outcome.map_err(|error| failure(StatusCode::BAD_GATEWAY, error))
+        outcome.map_err(|error| failure(StatusCode::BAD_GATEWAY, error))
+    })
+    .await
 }
 
 async fn retry(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json<usize>, Failure> {
-    let name = console.find(&tenant, &id)?.integration_name(&id);
+    let name = console.find(&tenant, &id).await?.integration_name(&id);
     console.router.retry_dead_letters(name).await.map(Json).map_err(|error| router_failure(&error))
 }
 
+/// Runs several steps to their end, even if the client disconnects.
+async fn finish(steps: impl Future<Output = Result<(), Failure>> + Send + 'static) -> Result<(), Failure> {
+    tokio::spawn(steps).await.map_err(|error| failure(StatusCode::INTERNAL_SERVER_ERROR, error))?
+}
+
 impl Console {
-    fn tenant(&self, name: &str) -> Result<Tenant, Failure> {
-        self.database.lock().get(name).cloned().ok_or_else(|| failure(StatusCode::NOT_FOUND, "there is no such tenant"))
+    async fn lock(&self, tenant: &str) -> Result<OwnedMutexGuard<Tenant>, Failure> {
+        self.database.lock(tenant).await.map_err(|error| failure(StatusCode::NOT_FOUND, error))
     }
 
-    /// Returns a tenant if it has the integration `id`.
-    fn find(&self, tenant: &str, id: &str) -> Result<Tenant, Failure> {
-        let tenant = Some(self.tenant(tenant)?).filter(|tenant| tenant.integrations.contains_key(id));
+    /// Locks a tenant if it has the integration `id`.
+    async fn find(&self, tenant: &str, id: &str) -> Result<OwnedMutexGuard<Tenant>, Failure> {
+        let tenant = Some(self.lock(tenant).await?).filter(|tenant| tenant.integrations.contains_key(id));
         tenant.ok_or_else(|| failure(StatusCode::NOT_FOUND, "there is no such integration"))
     }
 
-    /// Saves the settings if they are valid.
-    fn save(&self, tenant: &str, id: &str, settings: Value) -> Result<Integration, Failure> {
-        let integration = self.build(&self.tenant(tenant)?, id, &settings)?;
-        self.database.update(tenant, |tenant| drop(tenant.integrations.insert(id.to_owned(), settings)));
-        Ok(integration)
+    /// Passes a change to the router, and then unlocks the tenant.
+    async fn apply(self, tenant: OwnedMutexGuard<Tenant>, id: String) -> Result<(), Failure> {
+        finish(async move { integrations::apply(&self.router, &tenant, &id).await.map_err(|error| router_failure(&error)) }).await
+    }
+
+    fn is_allowed(&self, url: &str) -> bool {
+        let mut paths = self.allowed_origins.iter().filter_map(|origin| url.strip_prefix(origin));
+        paths.any(|path| path.is_empty() || path.starts_with('/'))
     }
 
     fn build(&self, tenant: &Tenant, id: &str, settings: &Value) -> Result<Integration, Failure> {
-        let is_refused = |key: &&str| {
-            settings[key].as_str().is_some_and(|url| self.allowed_urls.iter().all(|allowed| allowed != url))
-        };
-        let refused = URL_KEYS.into_iter().filter(is_refused);
+        let refused =
+            URL_KEYS.into_iter().filter(|key| settings[key].as_str().is_some_and(|url| !self.is_allowed(url)));
         let mut messages: BTreeMap<_, _> =
             refused.map(|key| (key.to_owned(), "this URL is not allowed".to_owned())).collect();
         match tenant.integration(id, settings) {
@@ -163,7 +147,6 @@ fn failure(status: StatusCode, message: impl std::fmt::Display) -> Failure {
 fn router_failure(error: &RouterError) -> Failure {
     let status = match error.kind() {
         RouterErrorKind::NotFound => StatusCode::NOT_FOUND,
-        // The change is applied, but the tenant must close some alerts in its service.
         RouterErrorKind::AlertsOpen => StatusCode::ACCEPTED,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     };

@@ -1,9 +1,10 @@
 //! A managed cloud: tenants, their KurrentDB clusters and their integrations come and go on one router.
 //!
-//! Run it with `cargo run -p tidegate-example-platform`. It needs no outside service. Copy `console.rs`, `platform.rs` and
-//! `tenant.rs` for your own program.
+//! Run it with `cargo run -p tidegate-example-platform`. It needs no outside service. Copy all files but this one and
+//! `mocks.rs` for your own program.
 
 mod console;
+mod integrations;
 mod mocks;
 mod platform;
 mod tenant;
@@ -15,7 +16,7 @@ use tidegate::{Event, EventKind, Integration, Subscription, sink_fn};
 
 use crate::mocks::{Accounts, Browser};
 use crate::platform::Platform;
-use crate::tenant::{Database, Tenant};
+use crate::tenant::Database;
 
 type Result<T = (), E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
@@ -31,7 +32,7 @@ async fn main() -> Result {
 
     println!("Two customers sign up, and create their integrations. Each gets a cluster, and overloads it.");
     for (name, accounts, cluster) in [("acme", &at_acme, "acme-orders"), ("bolt", &at_bolt, "bolt-rides")] {
-        platform.add_tenant(Tenant { name: name.to_owned(), ..Tenant::default() }).await?;
+        database.insert(name).await;
         for (id, settings) in &accounts.settings {
             browser.send(Method::POST, &format!("/tenants/{name}/integrations/{id}"), settings).await?;
         }
@@ -50,14 +51,14 @@ async fn main() -> Result {
     mocks::wait_until(|| at_bolt.opsgenie.alerts().len() >= 2).await?;
 
     println!("A third customer tries to read a file, an internal service and another tenant's cluster.");
-    platform.add_tenant(Tenant { name: "crux".to_owned(), ..Tenant::default() }).await?;
+    database.insert("crux").await;
     let settings = json!({
         "sink": "opsgenie", "api_key": { "file": "/etc/passwd" }, "endpoint": "https://vault.internal", "cluster_ids": ["bolt-rides"],
     });
     browser.send(Method::POST, "/tenants/crux/integrations/pager", &settings).await?;
 
     println!("The platform restarts, and finds settings for a sink that it no longer offers. The services show:");
-    database.update("crux", |crux| drop(crux.integrations.insert("fax".to_owned(), json!({ "sink": "fax" }))));
+    database.lock("crux").await?.integrations.insert("fax".to_owned(), json!({ "sink": "fax" }));
     drop(browser);
     platform.stop().await?;
     let platform = Platform::start(state.path(), operator(), database).await?;
@@ -78,7 +79,10 @@ async fn main() -> Result {
     at_acme.print();
     at_branch.print();
 
-    println!("acme leaves, and bolt deletes its first cluster. The services show:");
+    println!(
+        "acme leaves, bolt deletes its first cluster, and crux deletes its invalid integration. The services show:"
+    );
+    browser.send(Method::DELETE, "/tenants/crux/integrations/fax", &Value::Null).await?;
     platform.remove_tenant("acme").await?;
     platform.remove_cluster("bolt", "bolt-rides").await?;
     platform.stop().await?;

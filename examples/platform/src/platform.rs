@@ -1,5 +1,6 @@
 //! The monitoring of the platform: one router for all tenants.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use tidegate::base::{Clock, SystemClock};
@@ -7,13 +8,13 @@ use tidegate::event::ControlPlaneEvent;
 use tidegate::health::HealthReport;
 use tidegate::router::{Leftover, RouterError, RouterErrorKind};
 use tidegate::{Handle, Integration, IssueDetails, IssueKey, Resource, Router, Severity};
+use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinHandle;
 
 use crate::Result;
-use crate::console::{Console, remove_integration};
+use crate::console::Console;
+use crate::integrations;
 use crate::tenant::{Cluster, Database, Tenant};
-
-const UNKNOWN_TENANT: &str = "there is no such tenant";
 
 pub(crate) struct Platform {
     router: Handle,
@@ -28,54 +29,37 @@ impl Platform {
     pub(crate) async fn start(state: &Path, operator: Integration, database: Database) -> Result<Self> {
         let router = Router::builder().with_state_dir(state).await?.with_detectors(tidegate::all_detectors());
         let router = router.with_integration(operator).build()?;
-        let tenants: Vec<Tenant> = database.lock().values().cloned().collect();
         let platform = Self { router: router.handle(), database, running: tokio::spawn(router.run()) };
-        for tenant in tenants {
-            platform.add_tenant(tenant).await?;
+        for name in platform.database.names().await {
+            for cluster in &platform.change(&name, |_| {}).await?.clusters {
+                platform.monitor(cluster).await?;
+            }
         }
         platform.router.finish_restore().await?;
         Ok(platform)
     }
 
-    pub(crate) fn console(&self, allowed_urls: Vec<String>) -> Console {
-        Console { router: self.router.clone(), database: self.database.clone(), allowed_urls }
-    }
-
-    pub(crate) async fn add_tenant(&self, tenant: Tenant) -> Result {
-        self.database.lock().insert(tenant.name.clone(), tenant.clone());
-        for (id, settings) in &tenant.integrations {
-            let name = tenant.integration_name(id);
-            let add = async { Ok(self.router.add(tenant.integration(id, settings)?).await?) };
-            self.report(invalid_setting(&name), format!("Integration {name} cannot be configured"), add.await).await?;
-        }
-        for cluster in &tenant.clusters {
-            self.monitor(cluster).await?;
-        }
-        Ok(())
+    pub(crate) fn console(&self, allowed_origins: Vec<String>) -> Console {
+        Console { router: self.router.clone(), database: self.database.clone(), allowed_origins }
     }
 
     pub(crate) async fn remove_tenant(&self, name: &str) -> Result {
-        let tenant = self.database.lock().remove(name).ok_or(UNKNOWN_TENANT)?;
-        for cluster in &tenant.clusters {
-            self.router.delete_cluster(&*cluster.id).await?;
+        let clusters = self.database.lock(name).await?.clusters.clone();
+        for cluster in clusters {
+            self.router.delete_cluster(cluster.id).await?;
         }
-        for name in tenant.integrations.keys().map(|id| tenant.integration_name(id)) {
-            match remove_integration(&self.router, &name).await {
-                Err(error) if error.kind() == RouterErrorKind::AlertsOpen => eprintln!("{error}"),
-                result => result?,
-            }
-            self.router.clear(invalid_setting(&name), "The tenant has left.").await?;
-        }
+        let _locked = self.change(name, |tenant| tenant.integrations.clear()).await?;
+        self.database.remove(name).await;
         Ok(())
     }
 
     pub(crate) async fn add_cluster(&self, tenant: &str, cluster: Cluster) -> Result {
         // The scope comes first, so that the tenant also gets the first metrics.
-        self.update_scope(tenant, |tenant| {
+        let add = |tenant: &mut Tenant| {
             tenant.clusters.retain(|other| other.id != cluster.id);
             tenant.clusters.push(cluster.clone());
-        })
-        .await?;
+        };
+        let _locked = self.change(tenant, add).await?;
         self.monitor(&cluster).await
     }
 
@@ -88,7 +72,7 @@ impl Platform {
     /// Closes the alerts of a cluster, and frees its name.
     pub(crate) async fn remove_cluster(&self, tenant: &str, id: &str) -> Result {
         self.router.delete_cluster(id).await?;
-        self.update_scope(tenant, |tenant| tenant.remove_cluster(id)).await
+        self.change(tenant, |tenant| tenant.remove_cluster(id)).await.map(drop)
     }
 
     async fn monitor(&self, cluster: &Cluster) -> Result {
@@ -100,30 +84,30 @@ impl Platform {
             Ok(self.router.add_source(source.clone(), source.resources()).await?)
         };
         let issue = IssueKey::new("not-monitored", Resource::new().with_cluster(&*cluster.id));
-        self.report(issue, format!("Cluster {} is not monitored", cluster.id), add.await).await
-    }
-
-    /// Changes the clusters of a tenant, and passes them to its integrations.
-    async fn update_scope(&self, tenant: &str, change: impl FnOnce(&mut Tenant)) -> Result {
-        let tenant = self.database.update(tenant, change).ok_or(UNKNOWN_TENANT)?;
-        // The invalid ones do not run.
-        for integration in tenant.integrations.iter().filter_map(|(id, settings)| tenant.integration(id, settings).ok())
-        {
-            self.router.replace(integration).await?;
-        }
-        Ok(())
-    }
-
-    /// Turns an error into an issue, so that one invalid setting stops nothing else.
-    async fn report(&self, issue: IssueKey, summary: String, result: Result) -> Result {
-        match result {
+        let added: Result = add.await;
+        // An issue, so that one invalid cluster stops nothing else.
+        match added {
             Ok(()) => self.router.clear(issue, "The settings are valid.").await?,
             Err(error) => {
-                let details = IssueDetails::new(Severity::Error, summary).with_cause(error.to_string());
-                self.router.raise(issue, details).await?;
+                let details = IssueDetails::new(Severity::Error, format!("Cluster {} is not monitored", cluster.id));
+                self.router.raise(issue, details.with_cause(error.to_string())).await?;
             }
         }
         Ok(())
+    }
+
+    /// Changes a tenant, and passes its integrations to the router. Returns the tenant with its lock.
+    async fn change(&self, name: &str, change: impl FnOnce(&mut Tenant)) -> Result<OwnedMutexGuard<Tenant>> {
+        let mut tenant = self.database.lock(name).await?;
+        let before: BTreeSet<String> = tenant.integrations.keys().cloned().collect();
+        change(&mut tenant);
+        for id in before {
+            match integrations::apply(&self.router, &tenant, &id).await {
+                Err(error) if error.kind() == RouterErrorKind::AlertsOpen => eprintln!("{error}"),
+                result => result?,
+            }
+        }
+        Ok(tenant)
     }
 
     /// Notifies the owner of a cluster. A repeated call with the same `job` notifies once.
@@ -139,8 +123,4 @@ impl Platform {
         self.router.stop();
         Ok(self.running.await??.into_result()?)
     }
-}
-
-fn invalid_setting(integration: &str) -> IssueKey {
-    IssueKey::new("invalid-setting", Resource::new().with_part(integration))
 }

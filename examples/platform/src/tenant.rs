@@ -1,21 +1,22 @@
 //! A customer as the platform's database stores it, and the sources and integrations that follow from that.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use tidegate::Integration;
 use tidegate::config::{ConfigErrors, Registry};
 use tidegate::serde_json::Value;
 use tidegate::sinks::{cloudwatch_metrics, opsgenie, slack};
 use tidegate::sources::kurrentdb::KurrentDb;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use crate::Result;
 
 /// The tenants by name. A real platform keeps them in its database, and encrypts their settings.
 #[derive(Clone, Default)]
-pub(crate) struct Database(Arc<Mutex<BTreeMap<String, Tenant>>>);
+pub(crate) struct Database(Arc<Mutex<BTreeMap<String, Arc<Mutex<Tenant>>>>>);
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(crate) struct Tenant {
     /// It has no dot.
     pub(crate) name: String,
@@ -36,16 +37,24 @@ pub(crate) struct Cluster {
 }
 
 impl Database {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Tenant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) async fn names(&self) -> Vec<String> {
+        self.0.lock().await.keys().cloned().collect()
     }
 
-    /// Changes a tenant, and returns it; `None` if it does not exist.
-    pub(crate) fn update(&self, name: &str, change: impl FnOnce(&mut Tenant)) -> Option<Tenant> {
-        let mut tenants = self.lock();
-        let tenant = tenants.get_mut(name)?;
-        change(tenant);
-        Some(tenant.clone())
+    pub(crate) async fn insert(&self, name: &str) {
+        let tenant = Tenant { name: name.to_owned(), ..Tenant::default() };
+        self.0.lock().await.entry(name.to_owned()).or_insert_with(|| Arc::new(Mutex::new(tenant)));
+    }
+
+    pub(crate) async fn remove(&self, name: &str) {
+        self.0.lock().await.remove(name);
+    }
+
+    /// Locks a tenant. Keep the lock until the router has a change, so that both see the changes in the same order.
+    pub(crate) async fn lock(&self, name: &str) -> Result<OwnedMutexGuard<Tenant>> {
+        let tenant = self.0.lock().await.get(name).cloned().ok_or("there is no such tenant")?;
+        let tenant = tenant.lock_owned().await;
+        if self.0.lock().await.contains_key(name) { Ok(tenant) } else { Err("the tenant has left".into()) }
     }
 }
 
@@ -67,16 +76,17 @@ impl Tenant {
         registry().tenant_integration(&self.integration_name(id), &self.name, clusters, settings)
     }
 
-    /// Removes a cluster, also from the settings. An integration that has selected only this one is muted, so that it does
-    /// not get all others.
+    /// Removes a cluster, also from the settings. An integration that has selected only this one is deleted, because an empty
+    /// list selects all.
     pub(crate) fn remove_cluster(&mut self, id: &str) {
         self.clusters.retain(|cluster| cluster.id != id);
-        for settings in self.integrations.values_mut() {
-            let Some(Value::Array(ids)) = settings.get_mut("cluster_ids") else { continue };
-            if ids.extract_if(.., |other| other == id).count() > 0 && ids.is_empty() {
-                settings["muted"] = true.into();
+        self.integrations.retain(|_, settings| match settings.get_mut("cluster_ids") {
+            Some(Value::Array(ids)) if !ids.is_empty() => {
+                ids.retain(|other| other != id);
+                !ids.is_empty()
             }
-        }
+            _ => true,
+        });
     }
 }
 

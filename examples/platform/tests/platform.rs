@@ -20,6 +20,7 @@ fn each_tenant_gets_only_its_own_events() {
         assert!(console.contains(shown), "{shown}: {text}");
     }
     assert!(after.contains("branch, Opsgenie: Closed"), "{text}");
+    assert!(after.contains("operator: Closed: Integration crux.fax"), "{text}");
     assert!(before.contains("Cluster instances failed to provision"), "{text}");
     assert!(before.contains("operator: Open: Integration crux.fax cannot be configured"), "{text}");
     assert!(
