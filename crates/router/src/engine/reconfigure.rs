@@ -98,7 +98,10 @@ impl Engine {
     /// Deletes the state of an integration that has not returned after a restart. Without its sink, no alert can be closed.
     async fn remove_absent(&mut self, name: &Name) -> Result<(), RouterError> {
         if !self.integrations.has_absent_alerts(name) {
-            return self.remove_integration(name).await;
+            self.remove_integration(name).await?;
+            // Its filters are unknown, so its lines cannot be counted.
+            tracing::warn!(integration = %name, "the integration was not added after the restart, so the removal drops its queue");
+            return Ok(());
         }
         let effects = self.integrations.delete_letters(name, &self.next_save(name)).await?;
         self.apply(effects);

@@ -31,6 +31,15 @@ struct Account {
     latency: Duration,
     /// Whether alerts may have been left open, by a call that closes none, a failure or a restart.
     is_abandoned: bool,
+    /// The alerts that were left open at the last check.
+    left_open: BTreeSet<Name>,
+}
+
+impl Account {
+    /// Returns the open alerts that the router should have closed.
+    fn unclosed(&self, expected: &BTreeSet<Name>) -> BTreeSet<Name> {
+        if self.is_abandoned { BTreeSet::new() } else { &(&self.open - expected) - &self.left_open }
+    }
 }
 
 #[derive(Clone, Default)]
@@ -217,7 +226,7 @@ impl ControlPlane {
             }
             Some(Ok(())) => {
                 let account = tenant.services[settings.service].lock();
-                assert!(account.is_abandoned || account.open.is_empty(), "seed {seed}: {:?}", account.open);
+                assert_eq!(account.unclosed(&BTreeSet::new()), BTreeSet::new(), "seed {seed}");
                 *self.counts.entry("awaited removals").or_default() += 1;
             }
             Some(Err(error)) => {
@@ -293,14 +302,9 @@ impl ControlPlane {
                     "seed {seed}: {name} has {:?} of {expected:?}",
                     account.open
                 );
-                assert!(
-                    account.is_abandoned || account.open == expected,
-                    "seed {seed}: {name} keeps {:?}",
-                    account.open
-                );
+                assert_eq!(account.unclosed(&expected), BTreeSet::new(), "seed {seed}: {name}");
                 *self.counts.entry("checked alerts").or_default() += expected.len();
-                // A person closes the rest.
-                (account.open, account.is_abandoned) = (expected, false);
+                (account.left_open, account.is_abandoned) = (&account.open - &expected, false);
             }
         }
     }
