@@ -138,7 +138,7 @@ fn no_key_of_any_sink_depends_on_whether_a_file_exists() {
     let results = || {
         let mut results = Vec::new();
         for_each_key(&registry, &json!(path), |key, settings| {
-            results.push((key.to_owned(), errors(&registry, settings)))
+            results.push((key.to_owned(), errors(&registry, settings)));
         });
         results
     };

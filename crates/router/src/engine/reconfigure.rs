@@ -14,7 +14,7 @@ use crate::{Integration, RouterError, RouterErrorKind};
 impl Engine {
     pub(super) async fn add_integration(&mut self, integration: Integration) -> Result<(), RouterError> {
         let save = self.next_save(integration.name());
-        let effects = self.integrations.add(integration.clone(), save, self.issues.latest()).await?;
+        let effects = Box::pin(self.integrations.add(integration.clone(), save, self.issues.latest())).await?;
         self.apply(effects);
         let missed = self.additions.missed_by(integration.name(), self.issues.latest().notifications);
         self.integrations.offer_missed(integration.name(), &missed);
@@ -113,7 +113,7 @@ impl Engine {
     pub(super) async fn finish_removal(&mut self, name: &Name) {
         match self.remove_integration(name).await {
             Ok(()) => self.follow_changes(),
-            Err(error) => self.integrations.fail_removal(name, error),
+            Err(error) => self.integrations.fail_removal(name, &error),
         }
     }
 

@@ -40,7 +40,7 @@ pub(super) struct Closing {
     has_failed: bool,
 }
 
-/// What follows the closes.
+/// The step after the closes.
 enum Goal {
     Remove,
     /// Nothing. The caller has received an error, and decides.
@@ -116,10 +116,10 @@ impl Closing {
     }
 
     /// Reports an error. Without a caller who can decide, a removal continues.
-    fn fail(&mut self, error: RouterError) {
+    fn fail(&mut self, error: &RouterError) {
         self.has_failed = true;
         if !self.reply(&Err(error.clone())) {
-            let error = &error as &dyn std::error::Error;
+            let error = error as &dyn std::error::Error;
             tracing::warn!(error, "a change of an integration has failed after its caller left");
         } else if matches!(self.goal, Goal::Remove) {
             self.goal = Goal::Stay;
@@ -127,7 +127,7 @@ impl Closing {
     }
 
     /// Records that the store has failed during the removal.
-    pub(super) fn fail_removal(&mut self, error: RouterError, now: DateTime<Utc>) {
+    pub(super) fn fail_removal(&mut self, error: &RouterError, now: DateTime<Utc>) {
         self.phase = Phase::Ended { remove_at: later(now, REMOVAL_INTERVAL) };
         self.fail(error);
     }
@@ -249,7 +249,7 @@ impl IntegrationState {
             return Some(deadline);
         }
         let error = self.closing_error(saves);
-        self.closing.as_mut()?.fail(error);
+        self.closing.as_mut()?.fail(&error);
         None
     }
 

@@ -13,7 +13,7 @@ use super::{Integrations, NextSave};
 use crate::engine::effects::Effects;
 use crate::engine::storage::{LineCounts, Reply, Saves};
 
-/// What happens to the alerts in the former destination of a replaced integration.
+/// The treatment of the alerts in the former destination of a replaced integration.
 pub(in crate::engine) enum FormerAlerts {
     Keep,
     /// The caller gets the result of the closes. The router takes it from here if there is a former destination.
@@ -78,13 +78,13 @@ impl Integrations {
         closing.find(|(_, closing)| closing.is_removable(self.stores.clock.now())).map(|(name, _)| name.clone())
     }
 
-    pub(in crate::engine) fn fail_removal(&mut self, name: &Name, error: RouterError) {
+    pub(in crate::engine) fn fail_removal(&mut self, name: &Name, error: &RouterError) {
         if let Some(closing) = self.all.get_mut(name).and_then(|state| state.closing.as_mut()) {
             closing.fail_removal(error, self.stores.clock.now());
         }
     }
 
-    /// Retires the former destination of an integration. It closes its alerts if `alerts` says so, or if it has begun to.
+    /// Retires the former destination of an integration. It closes its alerts for `FormerAlerts::Close`, or during a removal.
     pub(super) fn retire_destination(
         &mut self,
         mut before: IntegrationState,

@@ -254,7 +254,7 @@ impl ControlPlane {
                 tenant.has_source = true;
             }
             9 if random.one_in(2) => {
-                drop(call(random, handle.replace_source(tenant.feed.clone(), [tenant.cluster()])).await)
+                drop(call(random, handle.replace_source(tenant.feed.clone(), [tenant.cluster()])).await);
             }
             9 => {
                 call(random, handle.remove_source(&*tenant.name)).await;
