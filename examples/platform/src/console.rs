@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
 use axum::routing::post;
-use tidegate::router::{IntegrationStatus, RouterError, RouterErrorKind, send_test};
-use tidegate::serde_json::Value;
+use tidegate::router::{RouterError, RouterErrorKind, send_test};
+use tidegate::serde_json::{self, Value, json};
 use tidegate::{Handle, Integration};
 use tokio::sync::OwnedMutexGuard;
 
@@ -29,7 +30,16 @@ pub(crate) struct Console {
 /// The name of the tenant, and the ID of the integration.
 type Ids = Path<(String, String)>;
 /// A status with the messages by key.
-type Failure = (StatusCode, Json<BTreeMap<String, String>>);
+type Failure = (StatusCode, Json);
+
+/// A response. The workspace does not enable axum's `json` feature, because that enables `raw_value` of `serde_json`.
+struct Json(Value);
+
+impl IntoResponse for Json {
+    fn into_response(self) -> Response {
+        ([(CONTENT_TYPE, "application/json")], self.0.to_string()).into_response()
+    }
+}
 
 pub(crate) fn routes(console: Console) -> axum::Router {
     axum::Router::new()
@@ -39,26 +49,20 @@ pub(crate) fn routes(console: Console) -> axum::Router {
         .with_state(console)
 }
 
-async fn create(
-    State(console): State<Console>,
-    Path((tenant, id)): Ids,
-    Json(settings): Json<Value>,
-) -> Result<StatusCode, Failure> {
+async fn create(State(console): State<Console>, Path((tenant, id)): Ids, body: String) -> Result<StatusCode, Failure> {
     let mut tenant = console.lock(&tenant).await?;
     if tenant.integrations.contains_key(&id) {
         return Err(failure(StatusCode::CONFLICT, "the integration exists already"));
     }
+    let settings = parse(&body)?;
     console.build(&tenant, &id, &settings)?;
     tenant.integrations.insert(id.clone(), settings);
     console.apply(tenant, id).await.map(|()| StatusCode::CREATED)
 }
 
-async fn edit(
-    State(console): State<Console>,
-    Path((tenant, id)): Ids,
-    Json(settings): Json<Value>,
-) -> Result<(), Failure> {
+async fn edit(State(console): State<Console>, Path((tenant, id)): Ids, body: String) -> Result<(), Failure> {
     let mut tenant = console.find(&tenant, &id).await?;
+    let settings = parse(&body)?;
     console.build(&tenant, &id, &settings)?;
     tenant.integrations.insert(id.clone(), settings);
     console.apply(tenant, id).await
@@ -70,12 +74,12 @@ async fn delete(State(console): State<Console>, Path((tenant, id)): Ids) -> Resu
     console.apply(tenant, id).await
 }
 
-async fn status(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json<IntegrationStatus>, Failure> {
+async fn status(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json, Failure> {
     let name = console.find(&tenant, &id).await?.integration_name(&id);
     let snapshot = console.router.snapshot().await.map_err(|error| router_failure(&error))?;
     let status = snapshot.integrations.into_iter().find(|status| *status.name == name);
     status
-        .map(Json)
+        .map(|status| Json(json!(status)))
         .ok_or_else(|| failure(StatusCode::CONFLICT, "the integration does not run; save its settings again"))
 }
 
@@ -91,9 +95,14 @@ async fn test(State(console): State<Console>, Path((tenant, id)): Ids) -> Result
     .await
 }
 
-async fn retry(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json<usize>, Failure> {
+async fn retry(State(console): State<Console>, Path((tenant, id)): Ids) -> Result<Json, Failure> {
     let name = console.find(&tenant, &id).await?.integration_name(&id);
-    console.router.retry_dead_letters(name).await.map(Json).map_err(|error| router_failure(&error))
+    console
+        .router
+        .retry_dead_letters(name)
+        .await
+        .map(|count| Json(count.into()))
+        .map_err(|error| router_failure(&error))
 }
 
 /// Runs several steps to their end, even if the client disconnects.
@@ -136,12 +145,16 @@ impl Console {
                 );
             }
         }
-        Err((StatusCode::UNPROCESSABLE_ENTITY, Json(messages)))
+        Err((StatusCode::UNPROCESSABLE_ENTITY, Json(json!(messages))))
     }
 }
 
+fn parse(body: &str) -> Result<Value, Failure> {
+    serde_json::from_str(body).map_err(|error| failure(StatusCode::BAD_REQUEST, error))
+}
+
 fn failure(status: StatusCode, message: impl std::fmt::Display) -> Failure {
-    (status, Json([(String::new(), message.to_string())].into()))
+    (status, Json(json!({ "": message.to_string() })))
 }
 
 fn router_failure(error: &RouterError) -> Failure {
