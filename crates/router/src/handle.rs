@@ -72,7 +72,12 @@ impl Request {
     fn is_change(&self) -> bool {
         matches!(
             self,
-            Self::Change(..) | Self::CloseAndRemove(..) | Self::CloseAndReplace(..) | Self::RetryDeadLetters(..)
+            Self::Change(..)
+                | Self::Configure(..)
+                | Self::DeleteCluster(..)
+                | Self::CloseAndRemove(..)
+                | Self::CloseAndReplace(..)
+                | Self::RetryDeadLetters(..)
         )
     }
 }

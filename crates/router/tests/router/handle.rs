@@ -1,3 +1,4 @@
+use futures::FutureExt as _;
 use tidegate_event::{Resource, Signal};
 use tidegate_router::RouterErrorKind;
 use tidegate_store::Space;
@@ -19,6 +20,25 @@ async fn an_added_integration_receives_the_open_issues_and_all_later_events() {
     let mut accepted = sink.accepted();
     accepted.sort();
     assert_eq!(accepted, ["after 0", "level a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_dropped_changes_all_take_effect() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router()).await;
+    router.publish(world.level("a", 0.9)).await;
+    assert_eq!(router.open().await.len(), 1);
+    for number in 0..100 {
+        let change = router.handle.configure(vec![integration(&number.to_string(), &sink)]);
+        assert!(tokio::task::unconstrained(change).now_or_never().is_none());
+    }
+    wait(1).await;
+    assert_eq!(sink.accepted().len(), 100);
+    for cluster in (0..100).map(|number| number.to_string().into()).chain(resource("a").cluster) {
+        assert!(tokio::task::unconstrained(router.handle.delete_cluster(cluster)).now_or_never().is_none());
+    }
+    wait(1).await;
+    assert_eq!(router.open().await.len(), 0);
 }
 
 #[tokio::test(start_paused = true)]
