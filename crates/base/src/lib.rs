@@ -34,6 +34,8 @@ pub mod renewal;
 mod secret;
 pub mod setting;
 #[doc(hidden)]
+pub mod sort;
+#[doc(hidden)]
 pub mod task;
 #[cfg(feature = "time-zones")]
 mod time_zone;

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::HashSet;
 
 use tidegate_base::Secret;
+use tidegate_base::sort::OrderBy as _;
 
 use crate::document::{Document, Masks};
 use crate::error::MAX_COLLECTED;
@@ -169,7 +170,7 @@ impl<'a> Report<'a> {
     pub(crate) fn finish(self, table: &Table) -> Result<Vec<ConfigError>, ConfigErrors> {
         let mut problems = self.problems.take();
         let mut warnings = self.warnings.take();
-        warnings.sort_by_key(Problem::start);
+        warnings.order_by_key(Problem::start);
         if problems.is_empty() {
             return Ok(self.locate(warnings, table));
         }
@@ -198,8 +199,8 @@ impl<'a> Report<'a> {
                 hidden.push(span.clone());
             }
         });
-        covered.sort_by_key(|span| span.start);
-        hidden.sort_by_key(|span| span.start);
+        covered.order_by_key(|span| span.start);
+        hidden.order_by_key(|span| span.start);
         let masks = Masks { hidden: &hidden, covered: &covered };
         problems.into_iter().map(|problem| problem.into_error(self.document, &masks)).collect()
     }

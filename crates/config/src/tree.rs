@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
+use tidegate_base::sort::OrderBy as _;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
@@ -94,7 +95,7 @@ impl Table {
             (key, node)
         };
         let mut entries: Vec<_> = table.into_iter().map(entry).collect();
-        entries.sort_by_key(|(key, _)| key.span.start);
+        entries.order_by_key(|(key, _)| key.span.start);
         Self { entries }
     }
 

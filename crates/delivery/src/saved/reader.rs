@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tidegate_base::Random;
+use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, Name};
 use tidegate_sink::DeliveryId;
 use tidegate_store::{Change, Space, StateStore, StoreError};
@@ -87,7 +88,7 @@ impl Records {
                 Err(error) => found.unreadable.push(unreadable(error)),
             }
         }
-        found.letters.sort_by_key(|kept| kept.letter.at);
+        found.letters.order_by_key(|kept| kept.letter.at);
         Ok(found)
     }
 
@@ -189,7 +190,7 @@ impl History {
             }
         }
         for attempts in history.attempts.values_mut() {
-            attempts.sort_by_key(|attempt| attempt.at);
+            attempts.order_by_key(|attempt| attempt.at);
         }
         history
     }

@@ -1,6 +1,7 @@
 //! A history with one entry per day, and the growth that a history of bytes shows.
 
 use chrono::{DateTime, NaiveDate, NaiveTime, TimeDelta, Utc};
+use tidegate_base::sort::OrderBy as _;
 
 use super::DailyPoint;
 
@@ -100,7 +101,7 @@ impl Days<DailyPoint> {
             points.iter().find(|to| to.date == date).map(|to| slope(from, to))
         };
         let mut slopes: Vec<f64> = points.iter().filter_map(of_week).collect();
-        slopes.sort_by(f64::total_cmp);
+        slopes.order_by(f64::total_cmp);
         if let Some(median) = slopes.get(slopes.len() / 2) {
             return Some(*median);
         }

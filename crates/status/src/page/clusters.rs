@@ -5,6 +5,7 @@ use std::sync::Arc;
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
+use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Resource, Severity, figure};
 use tidegate_router::{Course, Coverage, DailyPoint, Mute};
 
@@ -102,7 +103,7 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
         (cluster, facts::list(&figures, monitor.now()), Strip::new(&figures.uptime, monitor.now()))
     });
     let mut sources = sources::list(&monitor, Paging::all()).await?;
-    sources.items.sort_by_key(|source| (source.state != "unavailable", source.state == "working"));
+    sources.items.order_by_key(|source| (source.state != "unavailable", source.state == "working"));
     sources.items.truncate(ITEMS);
     let mutes = issues::active_mutes(&monitor).await?;
     Ok(html(&ListPage { layout: Layout::new(&monitor, "Clusters"), search, clusters, sources, mutes }))
@@ -196,7 +197,7 @@ fn is_following(state: &str) -> bool {
 fn row_nodes(cluster: &Cluster) -> Vec<&Node> {
     let mut nodes: Vec<&Node> = cluster.nodes.iter().collect();
     if nodes.len() > ROW_NODES {
-        nodes.sort_by_key(|node| urgency(node));
+        nodes.order_by_key(|node| urgency(node));
         nodes.truncate(ROW_NODES);
     }
     nodes

@@ -1,6 +1,7 @@
 //! The request of `tidegate status`.
 
 use serde::{Deserialize, Serialize};
+use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::IssueEvent;
 use tidegate::router::{IssueFilter, is_group};
@@ -33,7 +34,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let open = snapshot.issues.iter().filter(|issue| !is_group(&issue.key)).count();
     let found = selection::with_members(handle, &selection::find(&snapshot.issues, &request.filter)?).await?;
     let mut issues: Vec<&IssueEvent> = found.iter().map(AsRef::as_ref).collect();
-    issues.sort_by_key(|issue| urgency(issue));
+    issues.order_by_key(|issue| urgency(issue));
     if request.json {
         let rules = handle.rules().await.map_err(|error| chain(&error))?;
         let blind: Vec<_> =

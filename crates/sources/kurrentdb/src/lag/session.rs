@@ -1,5 +1,6 @@
 //! Selects the node to read from, and holds the connections of one round.
 
+use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{ClusterState, Commits, MemberRole, Name, Presence};
 use tokio::sync::OnceCell;
 
@@ -49,7 +50,7 @@ impl Selector {
         let trusted = nodes.iter().filter(|node| !untrusted.contains(&node.name));
         let mut usable: Vec<&Node> = trusted.filter(|node| is_current(&state, node, required)).collect();
         self.failed.retain(|name| nodes.iter().any(|node| node.name == *name));
-        usable.sort_by_key(|node| (self.failed.iter().position(|name| *name == node.name), node.name == leader.name));
+        usable.order_by_key(|node| (self.failed.iter().position(|name| *name == node.name), node.name == leader.name));
         let mut error = ReadError::node("no polled node has the current log");
         for node in &usable {
             match Connection::open(client, node).await {
