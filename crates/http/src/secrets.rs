@@ -4,6 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::Uri;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use tidegate_base::sort::OrderBy as _;
 use tidegate_base::{Revealed, Secret};
 use tidegate_sink::{SinkError, SinkErrorKind};
 
@@ -40,7 +41,7 @@ pub fn masked(text: &str, secrets: &[&str]) -> String {
         forms.extend([secret.to_owned(), json.to_owned(), json.replace('/', "\\/"), url_encoded(secret)]);
     }
     // Longest first, in case one secret contains another.
-    forms.sort_by_key(|form| std::cmp::Reverse(form.len()));
+    forms.order_by_key(|form| std::cmp::Reverse(form.len()));
     forms.dedup();
     forms.iter().fold(text.to_owned(), |text, form| text.replace(form.as_str(), MASK))
 }
@@ -63,11 +64,17 @@ pub fn url_secrets(url: &str) -> Vec<String> {
         let path_and_query = uri.path_and_query().map_or(path, |whole| whole.as_str());
         let credentials = uri.authority().and_then(|authority| authority.as_str().rsplit_once('@'));
         let credentials = credentials.map_or("", |(credentials, _)| credentials);
+        let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
         if !credentials.is_empty() {
-            let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
             secrets.push(STANDARD.encode(format!("{}:{}", decoded(user), decoded(password))));
         }
-        let wholes = [path_and_query, path, uri.query().unwrap_or_default(), credentials];
+        let query = uri.query().unwrap_or_default();
+        let values = query.split('&').map(|pair| pair.split_once('=').map_or(pair, |(_, value)| value));
+        // These can contain the separators below.
+        for part in [user, password].into_iter().chain(path.split('/')).chain(values) {
+            secrets.extend([part.to_owned(), decoded(part)]);
+        }
+        let wholes = [path_and_query, path, query, credentials];
         for text in wholes.into_iter().flat_map(|text| [text, text.trim_matches('/')]) {
             for text in [text.to_owned(), decoded(text)] {
                 secrets.extend(text.split(['/', '?', '&', '=', ':']).map(str::to_owned));
@@ -92,6 +99,23 @@ mod tests {
         for _ in 0..2 {
             assert_eq!(masked(text, &secrets), "raw ***, json *** or ***, url ***, *** and ***");
             secrets.reverse();
+        }
+    }
+
+    #[test]
+    fn masks_a_part_that_contains_a_separator() {
+        for (url, secret) in [
+            ("https://user:p%40ss%3Aword@hooks.example", "p@ss:word"),
+            ("https://user:pass=word@hooks.example", "pass=word"),
+            ("https://to=ken&1:x@hooks.example", "to=ken&1"),
+            ("https://hooks.example/a/abc%2Fdef/b", "abc/def"),
+            ("https://hooks.example/a/abc:def/b", "abc:def"),
+            ("https://hooks.example/?n=1&key=abc%2Fdef%3D", "abc/def="),
+            ("https://hooks.example/?n=1&key=abc/def==", "abc/def=="),
+        ] {
+            let secrets = url_secrets(url);
+            let secrets: Vec<&str> = secrets.iter().map(String::as_str).collect();
+            assert_eq!(masked(&format!("invalid: {secret}"), &secrets), "invalid: ***", "{url}");
         }
     }
 
