@@ -31,7 +31,7 @@ pub(super) fn parse(address: &Uri) -> Result<Url, TransportError> {
 }
 
 pub(super) fn without_credentials(url: &Url) -> Result<Uri, TransportError> {
-    format!("{}://{}", url.scheme(), &url[Position::BeforeHost..Position::AfterQuery]).parse().map_err(invalid)
+    Uri::try_from([url.scheme(), "://", &url[Position::BeforeHost..Position::AfterQuery]].concat()).map_err(invalid)
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> TransportError {
