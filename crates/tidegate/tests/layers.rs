@@ -1,5 +1,5 @@
 //! Each crate depends only on crates of lower layers. The table in `docs/internals/design.md` assigns the layers, and
-//! `crates/README.md` lists each crate.
+//! `crates/README.md` lists each crate. No manifest disables existing unit tests.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -106,6 +106,32 @@ fn the_map_lists_each_crate() {
     assert!(crates.contains(&"event"), "{crates:?}");
     crates.retain(|name| !MAP.contains(&format!("\n| [`{name}`]({name}) |")));
     assert!(crates.is_empty(), "add these crates to crates/README.md: {crates:?}");
+}
+
+/// Returns whether a source file, or any in a directory, has a test or a test module.
+fn has_tests(path: &Path) -> bool {
+    if let Ok(entries) = path.read_dir() {
+        return entries.flatten().any(|entry| has_tests(&entry.path()));
+    }
+    let starts = ["#[cfg(test)]", "#[cfg(all(test", "#[test]", "#[tokio::test"];
+    // An indented attribute can belong to a macro that other crates call.
+    let is_test = |line: &str| starts.iter().any(|start| line.starts_with(start));
+    std::fs::read_to_string(path).is_ok_and(|source| source.lines().any(is_test))
+}
+
+/// `test = false` saves the build of an empty test program, but Cargo would silently skip a test that is added later.
+#[test]
+fn no_unit_tests_are_disabled() {
+    let metadata = cargo_metadata();
+    let packages = metadata["packages"].as_array().expect("a list of packages");
+    for target in packages.iter().flat_map(|package| package["targets"].as_array().expect("a list of targets")) {
+        if target["test"] == false && matches!(target["kind"][0].as_str(), Some("lib" | "bin")) {
+            let root = Path::new(text(target, "src_path"));
+            let has_modules = root.ends_with("lib.rs") || root.ends_with("main.rs");
+            let sources = if has_modules { root.parent().expect("a directory") } else { root };
+            assert!(!has_tests(sources), "{} has tests; remove `test = false` from its manifest", sources.display());
+        }
+    }
 }
 
 /// Returns the metadata of a crate `tidegate-a` in `folder` with one dependency, and of its dependency.
