@@ -15,6 +15,7 @@ use aws_smithy_runtime_api::client::result::SdkError;
 use aws_smithy_types::error::metadata::ProvideErrorMetadata;
 use aws_types::request_id::RequestId;
 use chrono::{DateTime, TimeDelta, Utc};
+use futures::future::BoxFuture;
 use tidegate_base::Clock;
 use tidegate_base::setting::SettingError;
 use tidegate_event::figure;
@@ -123,7 +124,13 @@ impl AwsConnection {
     /// # Errors
     /// [`Misconfigured`](SinkErrorKind::Misconfigured) if no region is found. The next call searches again.
     pub async fn config(&self) -> Result<&SdkConfig, SinkError> {
-        self.inner.sdk.get_or_try_init(|| self.load()).await.map(|sdk| &sdk.config)
+        self.inner.sdk.get_or_try_init(|| self.load_boxed()).await.map(|sdk| &sdk.config)
+    }
+
+    /// Erases the type of the future. Otherwise each sink would compile the SDK's loader again.
+    #[inline(never)]
+    fn load_boxed(&self) -> BoxFuture<'_, Result<Sdk, SinkError>> {
+        Box::pin(self.load())
     }
 
     async fn load(&self) -> Result<Sdk, SinkError> {

@@ -16,6 +16,8 @@ use crate::{Event, EventKind};
 const TYPE: &str = "type";
 
 impl<'de> Deserialize<'de> for Event {
+    // An optimised build shares a generic function between crates only if it is never inlined.
+    #[inline(never)]
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_map(EventVisitor)
     }

@@ -328,6 +328,8 @@ impl Serialize for IssueKey {
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
+    // An optimised build shares a generic function between crates only if it is never inlined.
+    #[inline(never)]
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let wire = Wire::deserialize(deserializer)?;
         let mut key = Self::new(wire.kind, wire.resource).with_labels(wire.labels);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::future::try_join3;
+use futures_util::future::{BoxFuture, try_join3};
 use tidegate_base::Secret;
 use tidegate_base::renewal::{Build, LastGood};
 use tidegate_store::{StoreError, StoreErrorKind};
@@ -54,7 +54,13 @@ impl Servers {
         self.connect_to(TargetSessionAttrs::ReadWrite).await
     }
 
-    pub(crate) async fn connect_to(&self, target: TargetSessionAttrs) -> Result<Session, StoreError> {
+    /// Returns a boxed future. Otherwise each crate that awaits it would compile the PostgreSQL client again.
+    #[inline(never)]
+    pub(crate) fn connect_to(&self, target: TargetSessionAttrs) -> BoxFuture<'_, Result<Session, StoreError>> {
+        Box::pin(self.try_each_server(target))
+    }
+
+    async fn try_each_server(&self, target: TargetSessionAttrs) -> Result<Session, StoreError> {
         let settings = self.settings.update(self.settings.get().renew(&self.url).map(Arc::new));
         let first = self.first.load(Ordering::Relaxed);
         let mut errors = Vec::new();

@@ -148,13 +148,13 @@ impl Connections {
         let tls = self.tls.clone();
         let idle = idle_since.clone();
         let task = self.tasks.spawn(async move {
-            let Some(tls) = tls else { return serve(stream, peer, service, idle, running).await };
+            let Some(tls) = tls else { return serve(Box::new(stream), peer, service, idle, running).await };
             let stream = tokio::select! {
                 stream = tls.accept(stream) => stream,
                 _ = running.changed() => None,
             };
             if let Some(stream) = stream {
-                serve(stream, peer, service, idle, running).await;
+                serve(Box::new(stream), peer, service, idle, running).await;
             }
         });
         self.open.push(Connection { task, idle_since });
@@ -168,8 +168,13 @@ impl Connections {
     }
 }
 
+/// A plain or encrypted connection. With a trait object, the HTTP server is compiled only once.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
+
 async fn serve(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    stream: Box<dyn Stream>,
     peer: SocketAddr,
     service: Router,
     idle_since: IdleSince,

@@ -1,6 +1,7 @@
 //! Reads the state of the router for the status page and the JSON API.
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tidegate_router::{
     AlertStatus, Handle, Holds, Integration, Mute, OpenDeliveries, PendingIssue, Recipients, Records, RouterError,
     RouterErrorKind, RuleStatus, Snapshot, is_group,
 };
-use tokio::sync::{Mutex, OnceCell, Semaphore};
+use tokio::sync::{Mutex, OnceCell, Semaphore, oneshot};
 use tokio::task::spawn_blocking;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
@@ -298,21 +299,30 @@ impl Monitor {
         &self,
         call: impl AsyncFnOnce(Records) -> Result<T, RouterError> + Send + 'static,
     ) -> Result<Result<T, Refusal>, Elapsed> {
-        let work = async {
-            let records = self.handle.records().map_err(|error| unavailable(&error))?;
-            // The semaphore is never closed.
-            let permit = Arc::clone(&self.reads).acquire_owned().await;
-            let runtime = tokio::runtime::Handle::current();
-            let call = move || {
-                let _permit = permit; // also if the client disconnects
-                runtime.block_on(call(records))
-            };
-            let result = spawn_blocking(call).await.map_err(|error| unavailable(&error))?;
+        let (sender, mut receiver) = oneshot::channel();
+        let job: RecordsJob = Box::new(move |records| Box::pin(async move { drop(sender.send(call(records).await)) }));
+        let ended = timeout(TIMEOUT, self.run_blocking(job)).await?;
+        Ok(ended.and_then(|()| {
+            let result = receiver.try_recv().map_err(|error| unavailable(&error))?;
             result.map_err(|error| unavailable(&error))
+        }))
+    }
+
+    async fn run_blocking(&self, job: RecordsJob) -> Result<(), Refusal> {
+        let records = self.handle.records().map_err(|error| unavailable(&error))?;
+        // The semaphore is never closed.
+        let permit = Arc::clone(&self.reads).acquire_owned().await;
+        let runtime = tokio::runtime::Handle::current();
+        let run = move || {
+            let _permit = permit; // also if the client disconnects
+            runtime.block_on(job(records));
         };
-        timeout(TIMEOUT, work).await
+        spawn_blocking(run).await.map_err(|error| unavailable(&error))
     }
 }
+
+/// A job that accesses the stored records. It is a trait object, because Tokio's task code is compiled again for each closure.
+type RecordsJob = Box<dyn FnOnce(Records) -> Pin<Box<dyn Future<Output = ()>>> + Send>;
 
 /// Waits for a change of the mutes.
 async fn change(response: impl Future<Output = Result<(), RouterError>>) -> Result<(), Refusal> {

@@ -11,6 +11,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http::header::{HOST, PROXY_AUTHORIZATION, USER_AGENT};
 use http::uri::Scheme;
 use http::{Request, StatusCode, Uri};
@@ -98,7 +99,7 @@ impl Settings {
     pub(super) async fn connect_http2(&self, address: &Uri) -> Result<Stream, ConnectError> {
         let mut tls = rustls::ClientConfig::clone(&self.tls);
         tls.alpn_protocols = vec![b"h2".to_vec()];
-        Ok(Stream::new(self.open_with(&Arc::new(tls), address, Instant::now() + self.timeout).await?, false))
+        Ok(Stream::new(self.open_boxed(&Arc::new(tls), address, Instant::now() + self.timeout).await?, false))
     }
 
     /// Opens a direct connection to the host of an `http` address, and closes it. With TLS, returns the certificates of
@@ -122,7 +123,18 @@ impl Settings {
 
     /// Opens a direct connection, with TLS unless the scheme is `http`.
     async fn open(&self, address: &Uri, deadline: Instant) -> Result<Box<dyn Io>, ConnectError> {
-        self.open_with(&self.tls, address, deadline).await
+        self.open_boxed(&self.tls, address, deadline).await
+    }
+
+    /// Erases the type of the future. Otherwise each crate that connects would compile the TCP and TLS clients again.
+    #[inline(never)]
+    fn open_boxed<'a>(
+        &'a self,
+        tls: &'a Arc<rustls::ClientConfig>,
+        address: &'a Uri,
+        deadline: Instant,
+    ) -> BoxFuture<'a, Result<Box<dyn Io>, ConnectError>> {
+        Box::pin(self.open_with(tls, address, deadline))
     }
 
     async fn open_with(

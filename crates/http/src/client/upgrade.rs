@@ -1,6 +1,7 @@
 //! Switches a connection from HTTP to another protocol.
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http::header::{CONNECTION, UPGRADE};
 use http::{HeaderValue, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
@@ -28,7 +29,7 @@ impl HttpTransport {
         request.headers_mut().insert(CONNECTION, HeaderValue::from_static("Upgrade"));
         request.headers_mut().insert(UPGRADE, protocol);
         let peer = peer(request.uri());
-        let mut response = self.send_once(request, self.timeout).await?;
+        let mut response = self.send_boxed(request).await?;
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let context = format!("{peer} returned {} instead of upgrading the connection", response.status());
             return Err(TransportError::new(TransportErrorKind::Unreachable, context));
@@ -38,5 +39,11 @@ impl HttpTransport {
             TransportError::new(TransportErrorKind::Interrupted, context).with_source(error)
         })?;
         Ok(response.map(|_| TokioIo::new(connection)))
+    }
+
+    /// Erases the type of the future. Otherwise the calling crate would compile the HTTP client again.
+    #[inline(never)]
+    fn send_boxed(&self, request: Request<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, TransportError>> {
+        Box::pin(self.send_once(request, self.timeout))
     }
 }

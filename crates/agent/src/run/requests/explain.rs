@@ -43,7 +43,9 @@ pub(crate) enum Request {
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     match request {
         Request::Event(json) => {
-            let event: Event = serde_json::from_str(&json).map_err(|error| format!("invalid event: {error}"))?;
+            // `from_str` would compile a second parser for events.
+            let event: Event =
+                serde_json::from_slice(json.as_bytes()).map_err(|error| format!("invalid event: {error}"))?;
             Ok(format!("{}\n{}", escape(&describe_event(&event)), recipients(tools, &event)))
         }
         Request::Issue(query) => issue(tools, &query, IN_FULL).await,

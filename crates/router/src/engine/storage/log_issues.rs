@@ -42,7 +42,8 @@ impl LogIssues {
     /// Returns the issues that the last router has left.
     pub(super) fn restore(&mut self, marks: &[Mark], now: DateTime<Utc>) -> Vec<IssueEvent> {
         let Some(mark) = marks.iter().find(|mark| *mark.name == *ISSUES_MARK) else { return Vec::new() };
-        let mut issues: Vec<IssueEvent> = serde_json::from_str(mark.cursor.as_str()).unwrap_or_default();
+        // `from_str` would compile a second parser for events.
+        let mut issues: Vec<IssueEvent> = serde_json::from_slice(mark.cursor.as_str().as_bytes()).unwrap_or_default();
         self.number = mark.number;
         self.is_stored = !issues.is_empty();
         self.is_changed = self.is_stored;
