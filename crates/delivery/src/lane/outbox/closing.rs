@@ -19,8 +19,7 @@ impl Outbox {
         for alert in alerts.filter(|alert| alert.key().is_some() && !alert.is_unseen()) {
             let Some(last) = alert.outgoing().or(open.get(&alert.episode()).copied()) else { continue };
             // An alert that has opened again since an earlier close needs another delivery ID.
-            let Delivered { attempts, earlier_attempts, .. } = *alert.delivered();
-            let salt = u64::MAX - u64::from(attempts.wrapping_add(earlier_attempts.unwrap_or(0)));
+            let salt = u64::MAX - u64::from(alert.delivered().all_attempts());
             let close = Waiting::new(Arc::new(closed_by_hand(last, now + self.clock_offset).into()), salt);
             let delivered = Delivered { is_moving: false, ..alert.delivered().clone() };
             closes.restore_episode(Subject::Issue(last.key.clone()), last.episode, delivered, Some(close), now);

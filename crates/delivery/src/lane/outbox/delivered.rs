@@ -126,6 +126,11 @@ impl Delivered {
         self.accepted.filter(|_| !self.may_be_closed && !self.is_moving).map(|(severity, _)| severity)
     }
 
+    /// Returns the number of attempts, including those before a move.
+    pub(crate) fn all_attempts(&self) -> u32 {
+        self.attempts.wrapping_add(self.earlier_attempts.unwrap_or(0))
+    }
+
     /// Returns the key under which the destination has an issue.
     pub(crate) fn alert_key(&self, issue: &IssueKey) -> IssueKey {
         let first = self.first_key().map(|first| with_saved(first.clone(), saved(issue).clone()));

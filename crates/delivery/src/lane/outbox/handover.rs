@@ -53,9 +53,8 @@ impl Outbox {
         // After a crash, a repeated move would close the new alert.
         entry.saved_with = None;
         let episode = entry.episode_or_new(sent.stamp().episode);
-        let Delivered { attempts, earlier_attempts, agent, .. } = episode.delivered;
-        let earlier_attempts = Some(attempts.wrapping_add(earlier_attempts.unwrap_or(0)));
-        episode.delivered = Delivered { agent, earlier_attempts, ..Delivered::default() };
+        let earlier_attempts = Some(episode.delivered.all_attempts());
+        episode.delivered = Delivered { agent: episode.delivered.agent, earlier_attempts, ..Delivered::default() };
         episode.rejected_at = None;
         let latest = episode.pending.take().unwrap_or(sent).event;
         episode.pending = Some(Waiting::new(Arc::clone(&latest), 0));

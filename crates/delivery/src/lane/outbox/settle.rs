@@ -103,14 +103,14 @@ impl Outbox {
         if matches!(outcome, Outcome::Accepted(_)) && self.rejections.is_next_plain(ended.id) {
             attempt.words = Some("sent as plain text, after the rejection of the full text".to_owned());
         }
-        let Delivered { accepted, attempts, earlier_attempts, .. } = episode.delivered;
+        let Delivered { accepted, earlier_attempts, .. } = episode.delivered;
         if matches!(outcome, Outcome::Accepted(_))
             && matches!(&*ended.delivery.event, Event::Issue(issue) if issue.is_moved())
         {
             attempt.words = Some("moved to other recipients".to_owned());
         }
         let is_first = matches!(outcome, Outcome::Accepted(_)) && accepted.is_none() && earlier_attempts.is_none();
-        let number = attempts.wrapping_add(earlier_attempts.unwrap_or(0));
+        let number = episode.delivered.all_attempts();
         let save = if is_first { Attempt::first_delivery } else { Attempt::change };
         Some(save(&attempt, &self.integration, &entry.subject.record(episode.id), number))
     }
