@@ -27,6 +27,11 @@ pub fn web_address(text: &str) -> Option<String> {
     crate::Link::new("", text).filter(|_| !text.trim().contains(char::is_whitespace)).map(|link| link.url)
 }
 
+/// Returns the 64-bit FNV-1a hash, which is the same in all versions and can be saved.
+pub fn stable_hash(bytes: impl Iterator<Item = u8>) -> u64 {
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+}
+
 /// Returns the approximate memory of an issue in bytes.
 pub fn issue_bytes(issue: &IssueEvent) -> usize {
     size_of::<IssueEvent>() + issue.text_bytes()

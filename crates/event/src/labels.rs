@@ -7,6 +7,7 @@ use foldhash::quality::FixedState;
 use serde::{Deserialize, Serialize};
 
 use crate::Name;
+use crate::internal::stable_hash;
 
 /// The labels of a metric or an alert, sorted by name. Each name occurs once. Cheap to clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Deserialize)]
@@ -40,9 +41,7 @@ impl Labels {
     #[doc(hidden)]
     pub fn fingerprint(&self) -> String {
         let bytes = self.iter().flat_map(<[&Name; 2]>::from).flat_map(|text| text.bytes().chain([0xff]));
-        let hash =
-            bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
-        format!("{hash:016x}")
+        format!("{:016x}", stable_hash(bytes))
     }
 
     /// Returns a hash of the labels in constant time. It is not stable across versions, and collisions can be crafted.

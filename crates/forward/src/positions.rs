@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::Resource;
+use tidegate_event::internal::stable_hash;
 
 use crate::wire::{Item, Pulse};
 
@@ -33,9 +34,7 @@ struct Position {
 /// Returns the key for a node in a log. A copy of a state directory has the same log, but another node.
 fn key(log: u64, node: &Resource) -> u64 {
     let names = [&node.cluster, &node.node].map(|name| name.as_deref().unwrap_or_default());
-    let bytes = log.to_le_bytes().into_iter().chain(names.into_iter().flat_map(|name| name.bytes().chain([0xff])));
-    // FNV-1a, because the keys are saved.
-    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+    stable_hash(log.to_le_bytes().into_iter().chain(names.into_iter().flat_map(|name| name.bytes().chain([0xff]))))
 }
 
 impl Positions {
@@ -91,5 +90,15 @@ impl Positions {
         let position = self.0.entry(key).or_insert(first);
         position.seen = now.timestamp();
         position
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_saved_key_never_changes() {
+        assert_eq!(key(7, &Resource::new().with_cluster("orders").with_node("db1:2113")), 0x5df0_fd13_e553_3cb9);
     }
 }
