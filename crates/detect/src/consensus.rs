@@ -405,7 +405,6 @@ impl Detector for ClusterConsensus {
         inputs.with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC]).with_metrics(samples::METRICS)
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         if let Some(round) = self.rounds.observe(signal).filter(|round| !round.views.nodes.is_empty()) {
             return self.round(round, findings);

@@ -108,7 +108,6 @@ impl Detector for DiskFullSoon {
         Inputs::none().with_metrics(metrics).with_metrics(self.settings.common.remedy.metric())
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.sample(sample, findings),

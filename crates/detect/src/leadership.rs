@@ -288,7 +288,6 @@ impl Detector for UnstableLeadership {
         ClusterRounds::inputs()
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match self.rounds.observe(signal) {
             Some(round) => self.round(&round, findings),

@@ -146,7 +146,6 @@ impl Detector for ClientLeak {
         Inputs::none().with_metrics(METRICS.map(|(name, _)| name)).with_metrics(LOAD.map(|(name, ..)| name))
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.sample(sample, findings),

@@ -125,7 +125,6 @@ impl Detector for ReplicationLag {
         Some((REPLICATION_LAG, self.rules.open.limit))
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match self.rounds.observe(signal) {
             Some(round) => {

@@ -266,7 +266,6 @@ impl Detector for Stalled {
         others.with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(common.remedy.metric())
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         if let Some(subsystem) = &mut self.subsystem {
             match signal {

@@ -286,7 +286,6 @@ impl Detector for Threshold {
         Some((self.measure.name(), self.rules.open.limit))
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.sample(sample, findings),

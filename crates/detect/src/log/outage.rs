@@ -48,7 +48,6 @@ macro_rules! outage_detector {
                 $crate::log::outage::Outages::inputs()
             }
 
-            #[inline]
             fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
                 self.outages.observe(signal, |record| $problem(record $(, &mut self.$state)?), findings);
             }

@@ -137,7 +137,6 @@ impl Detector for PluginFailure {
         Inputs::none().with_logs().with_metrics([UP_TIME])
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Log(record)) => self.line(record, findings),

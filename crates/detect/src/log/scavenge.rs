@@ -126,7 +126,6 @@ impl Detector for ScavengeFailed {
         Inputs::none().with_logs().with_metrics(self.remedy.metric())
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Log(record)) => self.line(record, findings),

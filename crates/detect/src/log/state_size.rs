@@ -100,7 +100,6 @@ impl Detector for StateSize {
         self.measured.metric_limit()
     }
 
-    #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Log(record)) if record.message.starts_with(WARNING) => {
