@@ -70,7 +70,7 @@ pub fn url_secrets(url: &str) -> Vec<String> {
         }
         let query = uri.query().unwrap_or_default();
         let values = query.split('&').map(|pair| pair.split_once('=').map_or(pair, |(_, value)| value));
-        // These can contain the separators below.
+        // Each part is also masked as a whole, because it can contain a separator.
         for part in [user, password].into_iter().chain(path.split('/')).chain(values) {
             secrets.extend([part.to_owned(), decoded(part)]);
         }

@@ -40,7 +40,9 @@ pub trait Record: Sized {
         // Most records fit, so the buffer is not copied while it grows.
         let mut value = Vec::with_capacity(512);
         // Plain data with string keys cannot fail to serialise.
-        let _ = serde_json::to_writer(&mut value, &Versioned { version: Self::VERSION, record: self });
+        if serde_json::to_writer(&mut value, &Versioned { version: Self::VERSION, record: self }).is_err() {
+            value.clear();
+        }
         // A store in memory keeps the buffer.
         value.shrink_to_fit();
         Change::put(Self::SPACE, key, value)
