@@ -37,14 +37,8 @@ pub trait Record: Sized {
     where
         Self: Serialize,
     {
-        // Most records fit, so the buffer is not copied while it grows.
-        let mut value = Vec::with_capacity(512);
         // Plain data with string keys cannot fail to serialise.
-        if serde_json::to_writer(&mut value, &Versioned { version: Self::VERSION, record: self }).is_err() {
-            value.clear();
-        }
-        // A store in memory keeps the buffer.
-        value.shrink_to_fit();
+        let value = serde_json::to_vec(&Versioned { version: Self::VERSION, record: self }).unwrap_or_default();
         Change::put(Self::SPACE, key, value)
     }
 
