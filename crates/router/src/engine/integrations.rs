@@ -410,6 +410,11 @@ impl Integrations {
         self.all.values().any(|state| state.alerts.has_issue(issue, episode)) || self.removed.needs(episode)
     }
 
+    /// Returns whether an integration has sent an issue that is not saved yet.
+    pub(super) fn has_sent_unsaved(&self, issue: &IssueKey) -> bool {
+        self.all.values().any(|state| state.alerts.sent_unsaved().any(|sent| sent == issue))
+    }
+
     /// Returns a test whether an integration has yet to close an episode, also in a group.
     pub(super) fn awaits_close(&self) -> impl Fn(&IssueKey, EpisodeId) -> bool {
         let grouped =

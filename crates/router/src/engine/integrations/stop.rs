@@ -77,11 +77,6 @@ impl Integrations {
         }
     }
 
-    /// Returns whether an integration has sent an issue that is not saved yet.
-    pub(in crate::engine) fn has_sent_unsaved(&self, issue: &IssueKey) -> bool {
-        self.all.values().any(|state| state.alerts.sent_unsaved().any(|sent| sent == issue))
-    }
-
     /// Logs the issues that were sent unsaved, because the next router cannot close them. Returns the end of an error message.
     pub(in crate::engine) fn report_unsaved(&self) -> String {
         let mut unsaved = BTreeSet::new();
