@@ -1,6 +1,6 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{WorstState, acknowledge_command, saved};
+use tidegate_event::internal::{Escalation, WorstState, escalation, location, saved};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -16,6 +16,7 @@ const MAX_LINKS: usize = 3;
 const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
 const REMEDY: &str = "What to do";
+const ESCALATION: &str = "Escalation";
 const ACKNOWLEDGE: &str = "To stop the escalation";
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
 const RESERVE: usize = 400;
@@ -161,7 +162,7 @@ impl Message {
         message.links.retain(|link| link.url.len() <= format.link);
         message.links.truncate(MAX_LINKS);
         message.guide_command = issue.guide_command().map(|command| format.line(&command, NAME));
-        message.add_field("Where", resource(issue.key.resource(), format));
+        message.add_field("Where", resource(&location(&issue.key), format));
         let changed_at = figure::time(issue.at);
         let change = if issue.is_moved() {
             "Moved".clone_into(&mut message.status);
@@ -193,12 +194,21 @@ impl Message {
             message.is_recovered = true;
             message.color = GREEN;
         }
-        // The command comes last, but a long cause must leave room for it.
-        let command = acknowledge_command(issue).map(|command| format.remedy(&format!("`{command}`"), format.text));
-        message.add_text(ACKNOWLEDGE, command.unwrap_or_default());
+        // The escalation comes last, but a long cause must leave room for it.
+        if let Some(escalation) = escalation(issue) {
+            message.add_escalation(escalation, format);
+        }
         message.add_texts(issue, format);
-        message.texts.sort_by_key(|part| part.title == ACKNOWLEDGE);
+        message.texts.sort_by_key(|part| [ESCALATION, ACKNOWLEDGE].contains(&part.title));
         message
+    }
+
+    fn add_escalation(&mut self, Escalation { integration, at, command }: &Escalation, format: &Format) {
+        let (integration, at) = (format.line(integration, NAME), figure::time(*at));
+        self.add_text(ESCALATION, format!("To {integration} at {at}, unless someone acknowledges it."));
+        if let Some(command) = command {
+            self.add_text(ACKNOWLEDGE, format.remedy(&format!("`{command}`"), format.text));
+        }
     }
 
     /// Names the author in the first field. The status of an open issue becomes `Acknowledged`.
@@ -399,6 +409,22 @@ mod tests {
             assert!(text.encode_utf16().count() <= total, "{total}: {}", text.encode_utf16().count());
             assert!(text.starts_with("Acknowledged: ") && !text.contains("[a]"), "{text}");
             assert!([r"Acknowledged by: \[a", r"Note: \[a", "Cause:"].iter().all(|part| text.contains(part)), "{text}");
+        }
+    }
+
+    #[test]
+    fn where_omits_the_parts_that_only_distinguish_built_in_issues() {
+        let (nowhere, node) = (Resource::new(), Resource::new().with_node("a"));
+        for (kind, resource, expected) in [
+            ("store-failing", nowhere.clone().with_part("stores"), None),
+            ("sink-unavailable", nowhere.with_part("chat"), None),
+            ("not-measured", node.clone().with_part("agent"), Some("node a")),
+            ("disk-usage", node.clone().with_part("/data"), Some("/data on node a")),
+            ("my-rule", node.with_part("queue"), Some("queue on node a")),
+        ] {
+            let issue = Episode::of(IssueKey::new(kind, resource), sample::episode(1)).open();
+            let message = Message::new(&issue.into(), &Format::new(2_000)).expect("a message");
+            assert_eq!(message.fields.iter().find(|part| part.title == "Where").map(|part| &*part.text), expected);
         }
     }
 

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved, with_nodes};
-use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Stability};
+use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
 
+use crate::invocation::Invocation;
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::kinds::title;
@@ -22,6 +23,7 @@ pub(crate) const CLOSE: &str = "`tidegate close EPISODE`";
 pub(crate) struct Composer {
     pub(crate) notes: Notes,
     pub(crate) platforms: Platforms,
+    pub(crate) invocation: Invocation,
     /// The state after the last gossip round, by cluster.
     pub(crate) clusters: BTreeMap<Option<Name>, Arc<ClusterState>>,
 }
@@ -76,12 +78,13 @@ impl Composer {
             (state, _) => {
                 let remedy = self.remedy(key, &report.details.remedy);
                 let of_safeguard = state.map(|state| safeguard::circumstances(state, key, &remedy)).unwrap_or_default();
-                saved.circumstances = Circumstances { is_outage: saved.circumstances.is_outage, ..of_safeguard };
+                let Circumstances { is_outage, has_leader, .. } = saved.circumstances;
+                saved.circumstances = Circumstances { is_outage, has_leader, ..of_safeguard };
                 remedy
             }
         };
         let with_episode = |start| format!("{start}`tidegate close {episode}`").into();
-        let remedy = remedy.strip_suffix(CLOSE).map(with_episode).unwrap_or(remedy);
+        let remedy = self.with_invocation(key, remedy.strip_suffix(CLOSE).map(with_episode).unwrap_or(remedy));
         // 3. The notes, and 4. the stability.
         let (cause, notes) = match &report.phase {
             Phase::Present if saved.stability == Stability::Unstable => {
@@ -100,8 +103,14 @@ impl Composer {
                 title::of(key).map(|title| format!("{RECOVERED}{title}"))
             }
         };
+        // 6. The state of the cluster after a crash.
+        let cluster = match saved.circumstances.has_leader {
+            Some(true) => "; the cluster has a leader",
+            Some(false) => "; the cluster has no leader",
+            None => "",
+        };
         Message {
-            summary: title.unwrap_or_else(|| report.details.summary.clone()),
+            summary: title.unwrap_or_else(|| report.details.summary.clone() + cluster),
             cause: format!("{cause}{notes}"),
             remedy,
             saved,
@@ -122,7 +131,13 @@ impl Composer {
         // A pending problem of a whole cluster does not name its nodes, so it may be about any last copy.
         let copies = self.cluster(key).filter(|_| key.resource().node.is_none()).map(ClusterState::last_copies);
         let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
-        Some(self.remedy(&key, &own))
+        Some(self.with_invocation(&key, self.remedy(&key, &own)))
+    }
+
+    /// Returns a remedy whose `tidegate` commands reach this agent. The alert of another program stays as it is.
+    fn with_invocation(&self, key: &IssueKey, remedy: Name) -> Name {
+        let adapted = (key.origin() == Origin::Own).then(|| self.invocation.adapt(&remedy));
+        adapted.flatten().map_or(remedy, Name::from)
     }
 
     pub(crate) fn cluster(&self, key: &IssueKey) -> Option<&ClusterState> {

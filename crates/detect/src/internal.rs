@@ -19,6 +19,7 @@ pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::disk_full::CHUNK;
 pub use crate::essentials::Essentials;
 pub use crate::inputs::markers;
+pub use crate::invocation::Invocation;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::payloads::{Advice, Deployment, Restarts, ServerFigures, ServerMemory, Usage};
 pub use crate::lagging::{LagIncident, LagNote};

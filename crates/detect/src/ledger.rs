@@ -313,6 +313,8 @@ impl Ledger {
             details.severity = entry.steady_severity(details.severity, at);
         }
         let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
+        // A gossip round sets this fact. After a pause of the problem, it is outdated.
+        entry.report.saved.circumstances.has_leader = before.saved.circumstances.has_leader.filter(|_| !is_back);
         let is_same = before.details.remedy == entry.report.details.remedy;
         if before.sent_remedy.is_some() && is_same && self.composer.cluster(key).is_none() {
             (entry.report.sent_remedy, entry.report.saved.circumstances) =

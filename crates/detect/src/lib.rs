@@ -80,6 +80,7 @@ mod figure;
 mod inputs;
 #[doc(hidden)]
 pub mod internal;
+mod invocation;
 #[doc(hidden)]
 pub mod kinds;
 mod lagging;

@@ -67,6 +67,7 @@ pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey, remedy: &str
         has_lone_leader: leader_without_follower(state).is_some(),
         had_lone_leader: state.former_lone_leader.is_some(),
         last_copies: u8::try_from(state.last_copies().len()).unwrap_or(u8::MAX),
+        has_leader: None,
     }
 }
 

@@ -3,7 +3,6 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use foldhash::HashMap;
-use tidegate_event::figure::time;
 use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
 
@@ -13,7 +12,7 @@ use crate::kinds::payloads::Restarts;
 use crate::list::List;
 use crate::pair::{Defect, Quotient, Term};
 use crate::remedy::Remedy;
-use crate::resources::{LeftOut, Resources, Tracked};
+use crate::resources::{LeftOut, Resources};
 use crate::scope::Parts;
 use crate::sequence::Rules;
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
@@ -212,7 +211,7 @@ impl Threshold {
         let note = match verdict {
             Crossing::Cleared => self.close.closed(&limit, "samples"),
             _ if has_stayed_up => " The node has stayed up since its last start.".to_owned(),
-            _ if figures.value > figures.open => self.began(resource),
+            _ if figures.value > figures.open => String::new(),
             _ => self.close.closes(&limit, "samples"),
         };
         let mut cause = self.wording.cause(&figures);
@@ -238,15 +237,6 @@ impl Threshold {
         let has_recovered = has_stayed_up || self.rules.closes(figures.value);
         let last_start = restarts.map(|restarts| sample.at.timestamp_millis() - to_ms(restarts.since_last));
         findings.push(self.series.measured(resource, condition, has_recovered, sample.at).last_seen(last_start));
-    }
-
-    /// Returns a sentence on when the problem began, if the issue opened later, with a leading space.
-    fn began(&self, resource: &Resource) -> String {
-        let began =
-            self.series.get(resource).and_then(Tracked::began_at).filter(|_| self.rules.open.span.milliseconds > 0);
-        let began = began.and_then(DateTime::from_timestamp_millis);
-        // The problem may be older than the first measurement.
-        began.map(|began| format!(" It began at {} or earlier.", time(began))).unwrap_or_default()
     }
 
     fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, details: Option<&'a Details>) -> Figures<'a> {

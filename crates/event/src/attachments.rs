@@ -88,6 +88,9 @@ pub struct Circumstances {
     pub had_lone_leader: bool,
     /// The number of nodes that may have the last copy of lost events.
     pub last_copies: u8,
+    /// Whether the cluster has a leader since a node has crashed; `None` for other issues, and if no later gossip shows it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub has_leader: Option<bool>,
 }
 
 impl Circumstances {
@@ -104,6 +107,7 @@ impl Circumstances {
             has_lone_leader: self.has_lone_leader || other.has_lone_leader,
             had_lone_leader: self.had_lone_leader || other.had_lone_leader,
             last_copies: self.last_copies.max(other.last_copies),
+            has_leader: self.has_leader.into_iter().chain(other.has_leader).min(),
         }
     }
 
@@ -196,6 +200,17 @@ pub struct SteadyTimes {
     pub at: DateTime<Utc>,
 }
 
+/// The next step of an issue that nobody has acknowledged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Escalation {
+    /// The integration that receives the issue next.
+    pub integration: Name,
+    /// When it does.
+    pub at: DateTime<Utc>,
+    /// The command that acknowledges the episode, for a chat without a button or a link.
+    pub command: Option<String>,
+}
+
 /// The attachments that are set again for each finding or delivery.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Transient {
@@ -203,8 +218,7 @@ pub(crate) struct Transient {
     pub(crate) notice: Option<Notice>,
     /// The address of the page of the episode.
     pub(crate) url: Option<Name>,
-    /// The command that acknowledges the episode, for a chat without a button or a link.
-    pub(crate) acknowledge_command: Option<Name>,
+    pub(crate) escalation: Option<Arc<Escalation>>,
     /// The nodes that an issue of a whole cluster is about.
     pub(crate) nodes: Option<Arc<[Name]>>,
     /// The event that a plain one stands for.

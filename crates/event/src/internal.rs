@@ -1,6 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::attachments::{Addressee, Circumstances, Reported, Saved, SteadyTimes, WorstState};
+pub use crate::attachments::{Addressee, Circumstances, Escalation, Reported, Saved, SteadyTimes, WorstState};
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};
@@ -16,7 +16,7 @@ pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
-pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
+pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 pub use crate::trace::{Resolution, Trace};
 pub use crate::wording::{has_same_counts, has_same_wording};
@@ -105,14 +105,22 @@ pub fn as_replaced(mut key: IssueKey) -> IssueKey {
     key
 }
 
-/// Returns the command that a chat message offers to stop the escalation.
-pub fn acknowledge_command(issue: &IssueEvent) -> Option<&str> {
-    issue.key.transient().acknowledge_command.as_deref()
+/// Returns the next step that a chat message announces.
+pub fn escalation(issue: &IssueEvent) -> Option<&Escalation> {
+    issue.key.transient().escalation.as_deref()
 }
 
-/// Sets or removes the [`acknowledge_command`].
-pub fn set_acknowledge_command(issue: &mut IssueEvent, command: Option<Name>) {
-    issue.key.transient_mut().acknowledge_command = command;
+/// Sets or removes the [`escalation`].
+pub fn set_escalation(issue: &mut IssueEvent, escalation: Option<Escalation>) {
+    issue.key.transient_mut().escalation = escalation.map(Into::into);
+}
+
+/// Returns the resource for the line `Where` of a message. The parts that only distinguish built-in issues are left out.
+pub fn location(key: &IssueKey) -> Resource {
+    match Kind::of(key).map(|kind| kind.part) {
+        Some(Part::Other | Part::Integration) => key.resource().without_part(),
+        _ => key.resource().clone(),
+    }
 }
 
 /// Returns whether a key is from [`as_replaced`].

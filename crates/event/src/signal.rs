@@ -6,6 +6,8 @@ pub const LOGS_PART: &str = "logs";
 pub const LOGS_READABLE: &str = "tidegate.logs_readable";
 /// The part in the [gap](Signal::Gap) of a node whose metrics cannot be read.
 pub const METRICS_PART: &str = "metrics";
+/// The part in the issue `not-measured` of a node agent. It distinguishes the issue from that of another source for the node.
+pub const NODE_AGENT_PART: &str = "agent";
 
 /// The input of a detector. Only an [`Event`](Signal::Event) also goes to the sinks.
 #[derive(Debug, Clone, PartialEq)]

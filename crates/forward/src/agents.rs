@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -15,7 +15,7 @@ use tidegate_source::{Ack, Intake, Source, SourceError};
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::nodes::{Expected, Nodes};
+use crate::nodes::{Expected, NodeReport, Nodes};
 use crate::positions::Positions;
 use crate::volumes::UsedLists;
 use crate::wire::{Batch, Item, MAX_NAME, Pulse, gap_of, has_valid_names};
@@ -41,6 +41,7 @@ pub struct Agents {
     clock: Arc<dyn Clock>,
     sender: mpsc::Sender<(Batch, Ack)>,
     batches: Arc<Mutex<mpsc::Receiver<(Batch, Ack)>>>,
+    state: Arc<std::sync::Mutex<State>>,
 }
 
 /// The reason why [`Agents::submit`] has not saved a batch.
@@ -65,6 +66,7 @@ impl Agents {
             clock: Arc::new(SystemClock::new()),
             sender,
             batches: Arc::new(Mutex::new(receiver)),
+            state: Arc::default(),
         }
     }
 
@@ -103,6 +105,16 @@ impl Agents {
         self.expected.removed.contains(node)
     }
 
+    /// Returns the last report of each expected node, while a router runs the source.
+    #[doc(hidden)]
+    pub fn reports(&self) -> Vec<NodeReport> {
+        self.state().nodes.reports(self.clock.system_time())
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Submits the body of a request. Returns when the batch is durable, so it waits while no router runs the source.
     /// For the live samples of a [`NodeReporter`](crate::NodeReporter), it returns when the source has read them.
     /// While a store fails, it [returns earlier](Ack::for_logs).
@@ -126,19 +138,20 @@ impl Source for Agents {
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         let mut state: State = from.and_then(|cursor| serde_json::from_str(cursor.as_str()).ok()).unwrap_or_default();
         let first = Intake::new(state.nodes.configure(&self.expected)).with_cursor(state.to_cursor());
+        *self.state() = state;
         let mut ticks = interval(self.interval());
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let next = |(agents, mut state, mut ticks): (Self, State, Interval)| async move {
+        let next = |(agents, mut ticks): (Self, Interval)| async move {
             let intake = tokio::select! {
                 biased;
-                _ = ticks.tick() => state.tick(agents.clock.system_time()),
+                _ = ticks.tick() => agents.state().tick(agents.clock.system_time()),
                 Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
-                    state.intake(batch, ack, &agents)
+                    agents.state().intake(batch, ack, &agents)
                 }
             };
-            Some((intake, (agents, state, ticks)))
+            Some((intake, (agents, ticks)))
         };
-        Ok(stream::iter([first]).chain(stream::unfold((self.clone(), state, ticks), next)).map(Ok).boxed())
+        Ok(stream::iter([first]).chain(stream::unfold((self.clone(), ticks), next)).map(Ok).boxed())
     }
 }
 

@@ -19,6 +19,7 @@ mod volumes;
 mod wire;
 
 pub use agents::{Agents, SubmitError};
+pub use nodes::NodeReport;
 pub use reporter::NodeReporter;
 pub use sink::{Forwarder, ForwarderConfig, registration};
 pub use wire::has_valid_names;

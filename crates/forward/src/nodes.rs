@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_event::internal::NODE_AGENT_PART;
 use tidegate_event::{Resource, Sample, Signal, figure};
 
 use crate::reporter::MAX_PERIOD;
@@ -22,8 +23,6 @@ const OVERLAP_MS: i64 = 3_600_000;
 const INSTALLATION_MS: i64 = 600_000;
 /// How long a machine with a replacement may take to report again, in milliseconds. It may only be restarting.
 const RETURN_MS: u64 = 120_000;
-/// The part of the issue. It distinguishes the issue from that of another source for the same node.
-const PART: &str = "agent";
 /// The metrics that the detector `not-measured` reads.
 pub(crate) const MISSING: &str = "kurrentdb.metrics_missing";
 pub(crate) const MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
@@ -35,6 +34,17 @@ pub(crate) struct Expected {
     pub(crate) removed: BTreeSet<Resource>,
     /// The longest interval of measurements that the detectors allow for.
     pub(crate) interval: Duration,
+}
+
+/// The last report of a node agent.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeReport {
+    pub node: Resource,
+    /// `None` if the node has never reported.
+    pub at: Option<DateTime<Utc>>,
+    /// Why data of the node is missing.
+    pub problem: Option<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -136,7 +146,7 @@ impl Nodes {
     fn close_issues(&self, why: String, node: Resource) -> [Signal; 2] {
         // A node without a cluster covers the nodes with its name in all clusters.
         let covers_others = self.0.keys().any(|other| node.covers(other));
-        let resource = if covers_others { node.with_part(PART) } else { node };
+        let resource = if covers_others { node.with_part(NODE_AGENT_PART) } else { node };
         // Other sources may still monitor the node, so it must not stay retired.
         [Signal::Retired { resource: resource.clone(), why }, Signal::Restored { resource }]
     }
@@ -169,11 +179,21 @@ impl Nodes {
         }
     }
 
+    pub(crate) fn reports(&self, now: DateTime<Utc>) -> Vec<NodeReport> {
+        let report = |(resource, node): (&Resource, &Node)| NodeReport {
+            node: resource.clone(),
+            at: node.pulse.and_then(|(at, _)| DateTime::from_timestamp_millis(at)),
+            problem: node.why_missing(now),
+        };
+        self.0.iter().map(report).collect()
+    }
+
     /// Returns the samples of all nodes for the detector `not-measured`.
     pub(crate) fn samples(&self, now: DateTime<Utc>) -> Vec<Signal> {
         let mut signals = Vec::new();
         for (resource, node) in self.0.iter().filter(|(_, node)| node.replaced_since.is_none()) {
-            let sample = |name, value| Sample::new(name, resource.clone().with_part(PART), value, "1", now).ok();
+            let sample =
+                |name, value| Sample::new(name, resource.clone().with_part(NODE_AGENT_PART), value, "1", now).ok();
             let reason = node.why_missing(now);
             let value = f64::from(u8::from(reason.is_some()));
             let labels = reason.map(|reason| [("reason", reason)].into_iter().collect());

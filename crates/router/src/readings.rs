@@ -239,6 +239,12 @@ impl Readings {
         self.lock().clusters.figures(cluster, now)
     }
 
+    /// Returns the measured volumes of a node, each with whether the server reports it as the volume of its database.
+    #[doc(hidden)]
+    pub fn volumes(&self, node: &Resource) -> Vec<(Name, bool)> {
+        self.lock().clusters.volumes(node)
+    }
+
     /// Returns the effect on clients that the last gossip round of a cluster has shown.
     #[doc(hidden)]
     pub fn impact(&self, cluster: Option<&Name>) -> Option<Impact> {

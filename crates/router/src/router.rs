@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_delivery::validate_name;
 use tidegate_detect::Detector;
+use tidegate_detect::internal::Invocation;
 use tidegate_event::internal::ResourceLabels;
 use tidegate_event::{Guide, Labels, Name, Resource};
 use tidegate_source::Source;
@@ -67,6 +68,7 @@ pub struct RouterBuilder {
     pub(crate) external_url: Option<String>,
     pub(crate) acknowledge_command: Option<String>,
     pub(crate) has_commands: bool,
+    pub(crate) invocation: Invocation,
     pub(crate) acknowledgement_timeout: Option<Duration>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
@@ -108,6 +110,7 @@ impl Default for RouterBuilder {
             external_url: None,
             acknowledge_command: None,
             has_commands: false,
+            invocation: Invocation::default(),
             acknowledgement_timeout: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
@@ -273,6 +276,13 @@ impl RouterBuilder {
     #[doc(hidden)]
     pub fn with_agent_commands(mut self) -> Self {
         self.has_commands = true;
+        self
+    }
+
+    /// Sets the form of the `tidegate` commands in alerts.
+    #[doc(hidden)]
+    pub fn with_invocation(mut self, invocation: Invocation) -> Self {
+        self.invocation = invocation;
         self
     }
 

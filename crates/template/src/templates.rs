@@ -3,7 +3,7 @@ mod text;
 use std::collections::HashSet;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
-use tidegate_event::internal::{WorstState, saved, set_acknowledge_command, set_problem};
+use tidegate_event::internal::{WorstState, saved, set_escalation, set_problem};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
@@ -122,7 +122,7 @@ impl Templates {
         if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
             // The template decides which instructions the reader gets.
-            set_acknowledge_command(&mut rendered, None);
+            set_escalation(&mut rendered, None);
         }
         rendered
     }

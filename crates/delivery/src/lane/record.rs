@@ -49,6 +49,11 @@ impl Record for LaneRecord {
 }
 
 impl LaneRecord {
+    /// Returns whether the destination has alerts that somebody must close. Standard output only has lines.
+    pub(crate) fn keeps_alerts(&self) -> bool {
+        &*self.destination != "stdout"
+    }
+
     pub(crate) fn new(position: Position, destination: Name) -> Self {
         Self {
             position,

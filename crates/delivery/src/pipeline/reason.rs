@@ -64,9 +64,9 @@ impl HoldReason {
             Self::Mute(id) => holds.mute(id).map_or_else(|| format!("by the mute {id}"), Mute::describe),
             Self::Inhibition(source) => Hold::Inhibited(source).to_string(),
             Self::Delay(end) => format!("the mute or inhibition has ended, and it is sent at {}", figure::time(*end)),
-            Self::Duplicate(cover) => format!("the alert for {cover} covers the same incident, until that alert ends"),
+            Self::Duplicate(cover) => format!("the open {} alert already reports this incident", cover.kind()),
             Self::AfterDuplicate(end) => {
-                format!("another alert has covered the same incident, so this one waits until {}", figure::time(*end))
+                format!("another alert has reported this incident, so this one waits until {}", figure::time(*end))
             }
             Self::Recovered => "it has recovered, and is sent only if the problem returns".to_owned(),
             Self::Deselected(rule) => format!("it gets no pages or reminders, because {rule}"),

@@ -157,9 +157,14 @@ impl RecipientState {
         self.escalations.times()
     }
 
-    /// Returns whether it will receive an issue unless someone acknowledges that.
-    pub fn awaits_escalation(&self, issue: &IssueKey) -> bool {
-        self.escalations.get(issue).is_some_and(|wait| !matches!(wait, Wait::Suspended(_)))
+    /// Returns when it will receive an issue unless someone acknowledges that.
+    pub fn escalates_at(&self, issue: &IssueKey, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        match self.escalations.get(issue)? {
+            Wait::Due(at) => Some(at),
+            // It follows as soon as that step has the issue.
+            Wait::EarlierStep(_) => Some(now),
+            Wait::Suspended(_) => None,
+        }
     }
 
     /// Closes the groups, because the integration is removed or has another destination. Nobody receives these events.

@@ -121,7 +121,7 @@ impl RemovedIntegrations {
 
     /// Logs those that may have open alerts.
     pub fn warn(&self) {
-        for (integration, removed) in self.with_alerts() {
+        for (integration, removed) in self.with_alerts().filter(|(_, removed)| removed.lane.keeps_alerts()) {
             tracing::warn!(%integration, destination = %removed.lane.destination, alerts = removed.alerts(),
                 "a removed integration may have open alerts; add it again to close them");
         }

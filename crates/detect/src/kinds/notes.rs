@@ -82,5 +82,5 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
     let logged = open.filter(|other| kind.explained_by.contains(&&**other.key.kind()));
     let latest = logged.filter(|other| share_node(issue, &other.key)).max_by_key(|other| other.at)?;
     let reason = saved(&latest.key).reason.as_deref().unwrap_or(&latest.cause);
-    Some(format!(" {}: {}.", latest.summary, reason.trim_end_matches('.')))
+    Some(format!(" {}: {}.", crate::compose::reported(latest).summary, reason.trim_end_matches('.')))
 }

@@ -1,29 +1,61 @@
 //! Completes findings with the last state of their cluster.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
-use tidegate_event::internal::{is_name_of, saved, with_node_address};
+use tidegate_event::internal::{Kind, is_name_of, saved, with_node_address};
 use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
 
 use super::Ledger;
+use crate::consensus::Impact;
+use crate::invocation::Invocation;
 use crate::log::LINES;
-use crate::{ClusterRound, IssueDetails, PendingIssue, safeguard};
+use crate::{ClusterRound, IssueDetails, NodeFatal, PendingIssue, safeguard};
 
 impl Ledger {
     /// Records a gossip round. It includes [`observe_gossip`](Self::observe_gossip).
     ///
-    /// Returns the updates of the issues whose node must no longer be started, or may be started again.
+    /// Returns the updates of the issues whose node must no longer be started, or may be started again, and those of crashes.
     #[doc(hidden)]
     pub fn observe_round(&mut self, round: &ClusterRound<'_>) -> Vec<IssueEvent> {
         self.observe_gossip(round.views);
         let cluster = &round.views.resource;
         let before = self.composer.clusters.insert(cluster.cluster.clone(), Arc::clone(&round.state));
-        if before.is_some_and(|before| !safeguard::has_changed(&before, &round.state)) {
-            return Vec::new();
+        let mut keys = self.add_leader_to_crashes(round);
+        if before.is_none_or(|before| safeguard::has_changed(&before, &round.state)) {
+            let own = self.open().map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
+            keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
         }
-        let keys = self.open().map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
-        let keys: Vec<IssueKey> = keys.filter(|key| cluster.covers(key.resource())).cloned().collect();
         keys.iter().filter_map(|key| self.update(key, false, round.views.at)).collect()
+    }
+
+    /// Records in each earlier crash of a cluster whether that has a leader. Returns the issues in which this has changed.
+    fn add_leader_to_crashes(&mut self, round: &ClusterRound<'_>) -> Vec<IssueKey> {
+        let cluster = &round.views.resource;
+        let has_leader = LazyCell::new(|| match Impact::of(round.views, &round.state) {
+            Impact::None | Impact::WriteWaits => Some(true),
+            Impact::NoWrites if round.state.leaders.is_empty() => Some(false),
+            // These have an alert of their own, which "has a leader" would seem to contradict.
+            Impact::NoWrites | Impact::SeveralLeaders | Impact::NoReadableLeader | Impact::Unreachable => None,
+        });
+        let first = (!self.open.is_empty()).then(|| IssueKey::new(NodeFatal::KIND, cluster.clone()));
+        let crashes = first.map(|first| self.open.range_mut(first..)).into_iter().flatten();
+        let crashes = crashes.take_while(|(key, _)| **key.kind() == *NodeFatal::KIND && cluster.covers(key.resource()));
+        let mut changed = Vec::new();
+        for (key, entry) in crashes.filter(|(key, entry)| Kind::of(key).is_some() && entry.gone.is_none()) {
+            let known = &mut entry.report.saved.circumstances.has_leader;
+            if round.views.at > entry.last.began_at() && *known != *has_leader {
+                *known = *has_leader;
+                changed.push(key.clone());
+            }
+        }
+        changed
+    }
+
+    /// Sets the form of the `tidegate` commands in remedies.
+    #[doc(hidden)]
+    pub fn set_invocation(&mut self, invocation: Invocation) {
+        self.composer.invocation = invocation;
     }
 
     /// Completes the remedy of a pending issue of this kind, as for an open one.

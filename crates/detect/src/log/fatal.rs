@@ -13,6 +13,8 @@ use crate::{DetectError, Detector, Finding};
 const EXIT: &str = "Exiting with exit code: ";
 const KEEP_EVENTS: &str = "Do not raise `MaxTruncation` yet: the node may have the last copy of lost events. Follow \"Recover a \
                            cluster\" (`tidegate guide recover-a-cluster`).";
+const FREE_SPACE: &str = "Free space on the node's full volume (`df -h`), or enlarge it. Delete no files of the database. Then \
+                          start the node if it has stopped.";
 
 /// The `node-fatal` detector: finds fatal errors in the log of a node.
 ///
@@ -80,6 +82,10 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
         let cause = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
         return Some(Problem { severity, summary, cause, remedy: Some(KEEP_EVENTS), repeats: exits });
     }
+    if mentions(record, "the disk was full") || mentions(record, "No space left on device") {
+        let cause = "The disk was full, and the node logged a fatal error";
+        return Some(Problem { severity, summary, cause, remedy: Some(FREE_SPACE), repeats: exits });
+    }
     Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits })
 }
 
@@ -90,9 +96,7 @@ fn mentions(record: &LogRecord, part: &str) -> bool {
 /// Explains the errors that are common and hard to understand.
 fn explain(record: &LogRecord) -> &'static str {
     let text = |part| mentions(record, part);
-    if text("the disk was full") {
-        "The disk was full, and the node logged a fatal error"
-    } else if text("Aborting certificate loading") {
+    if text("Aborting certificate loading") {
         "The node could not verify its certificate, and logged a fatal error"
     } else if text("acquire exclusive lock on DB") {
         "The database was locked by another process, and the node logged a fatal error"

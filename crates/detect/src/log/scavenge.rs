@@ -111,7 +111,7 @@ impl ScavengeFailed {
 fn remedy(target: &Target<'_>) -> String {
     format!(
         "Read the exception in the log of {}, and make sure that the disk has room for a copy of the largest chunk. Then \
-         start the scavenge again, which resumes where it stopped: {}",
+         start the scavenge again, which resumes where it stopped: `{}`",
         target.node(),
         target.scavenge()
     )

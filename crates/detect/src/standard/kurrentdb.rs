@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use chrono::DateTime;
 use tidegate_event::figure::number;
+use tidegate_event::internal::NODE_AGENT_PART;
 use tidegate_event::{Resource, Severity};
 
 use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
@@ -79,9 +80,9 @@ impl Threshold {
             .with_severity(Severity::Error)
             .with_wording(NotMeasured)
             .with_subject("state of the measurements")
-            .with_command(|_| "Fix the error named in the cause, then test the source: `tidegate check --probe`".into())
+            .with_command(test_source)
             .with_refinements(Refinements {
-                remedies: &[("the agent has sent no", start_node_agent), ("the agent has never", start_node_agent)],
+                remedies: &[(SILENT_AGENT[0], start_node_agent), (SILENT_AGENT[1], start_node_agent)],
                 ..Refinements::default()
             })
     }
@@ -216,20 +217,44 @@ impl Threshold {
     }
 }
 
+/// The starts of the reasons for a node agent that sends nothing.
+const SILENT_AGENT: [&str; 2] = ["the agent has sent no", "the agent has never"];
+
 #[derive(Debug)]
 struct NotMeasured;
 
+fn is_node_agent(resource: &Resource) -> bool {
+    resource.part.as_deref() == Some(NODE_AGENT_PART)
+}
+
+fn test_source(target: &Target<'_>) -> String {
+    let place = if target.part().as_deref() == Some(NODE_AGENT_PART) {
+        format!(" on {}", target.node())
+    } else {
+        String::new()
+    };
+    format!("Fix the error named in the cause, then test the source{place}: `tidegate check --probe`")
+}
+
 impl Wording for NotMeasured {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        format!("No measurements of {}", figures.resource)
+        let is_silent = figures.reason.is_none_or(|reason| SILENT_AGENT.iter().any(|start| reason.starts_with(start)));
+        match (is_node_agent(figures.resource), is_silent) {
+            (false, _) => format!("No measurements of {}", figures.resource),
+            (true, true) => format!("The node agent on {} sends no data", figures.resource.without_part()),
+            (true, false) => format!("The node agent on {} sends incomplete data", figures.resource.without_part()),
+        }
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        if figures.value == 0.0 {
-            return "Its metrics can be read again.".to_owned();
+        match (is_node_agent(figures.resource), figures.reason) {
+            (true, _) if figures.value == 0.0 => "The node agent sends all its data again.".to_owned(),
+            (true, Some(reason)) => format!("{}.", capitalized(&clause(reason))),
+            (true, None) => "No current data arrives from the node agent.".to_owned(),
+            (false, _) if figures.value == 0.0 => "Its metrics can be read again.".to_owned(),
+            (false, Some(reason)) => format!("Its metrics cannot be read: {}.", clause(reason)),
+            (false, None) => "Its metrics cannot be read.".to_owned(),
         }
-        let reason = figures.reason.map(|reason| format!(": {}", clause(reason))).unwrap_or_default();
-        format!("Its metrics cannot be read{reason}.")
     }
 }
 

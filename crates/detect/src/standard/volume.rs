@@ -189,9 +189,8 @@ mod tests {
         let opened = measure(&mut detector, 100..300, true);
         assert_eq!(verdicts(&opened), ["160 met"]);
         assert_eq!(details(&opened[0]).summary, "Volume /data on node a of cluster orders is not mounted");
-        let expected = "No filesystem is mounted at /data; the path belongs to the filesystem at /. It began at \
-                        2023-11-14 22:15:00 UTC or earlier.";
-        assert_eq!(cause(&opened[0]), expected);
+        assert_eq!(cause(&opened[0]), "No filesystem is mounted at /data; the path belongs to the filesystem at /.");
+        assert_eq!(tidegate_event::internal::saved(&opened[0].key).times.began_at, Some(at(100)));
 
         // After a restart, the issue is still open.
         let issue = open_issue("volume-missing", node("a").with_part("/data"), details(&opened[0]).clone());

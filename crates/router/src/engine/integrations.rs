@@ -107,6 +107,7 @@ impl Integrations {
                 guide: parts.guide.take(),
                 external_url: parts.external_url.take(),
                 acknowledge_command: parts.acknowledge_command.take(),
+                invocation: parts.invocation.clone(),
             },
             tasks: JoinSet::new(),
             sink_runtime: parts.sink_runtime.clone(),
@@ -322,19 +323,34 @@ impl Integrations {
         for former in self.former.iter_mut().filter(|former| former.sending(saves) == Sending::Closes) {
             wake = sooner(wake, former.send_closes(&mut self.tasks, &self.links, now));
         }
-        let is_awaited = |issue: &IssueEvent| self.all.values().any(|step| step.pipeline.awaits_escalation(&issue.key));
         for (name, ticket, batch) in calls {
             let Some(state) = self.all.get(&name) else { continue };
             let batch = self.links.add_to(batch, &state.integration, |issue| {
+                let next_step = |issue: &IssueEvent| self.next_step(issue, &state.integration, now);
                 if is_group(&issue.key) {
-                    state.pipeline.members(issue.episode).any(is_awaited)
+                    state.pipeline.members(issue.episode).filter_map(next_step).min()
                 } else {
-                    is_awaited(issue)
+                    next_step(issue)
                 }
             });
             state.deliver_alerts(&mut self.tasks, TaskResult::Alerts, ticket, batch);
         }
         wake
+    }
+
+    /// Returns when an issue escalates, and to which integration. A tenant's `reader` learns only of that tenant's steps.
+    fn next_step(
+        &self,
+        issue: &IssueEvent,
+        reader: &Integration,
+        now: DateTime<Utc>,
+    ) -> Option<(DateTime<Utc>, &Name)> {
+        let tenant = reader.subscription().tenant();
+        let steps =
+            self.all.iter().filter(|(_, step)| tenant.is_none() || step.integration.subscription().tenant() == tenant);
+        steps
+            .filter_map(|(name, step)| Some((step.pipeline.escalates_at(&issue.key, now)? + self.clock_offset, name)))
+            .min()
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.

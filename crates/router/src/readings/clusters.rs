@@ -102,6 +102,11 @@ impl Clusters {
         }
     }
 
+    pub(super) fn volumes(&self, node: &Resource) -> Vec<(Name, bool)> {
+        let Some(meters) = self.nodes.get(&node.cluster, &node.node) else { return Vec::new() };
+        meters.volumes.iter().map(|one| (one.name.clone(), meters.database_volumes.contains(&one.name))).collect()
+    }
+
     pub(super) fn set_advice(&mut self, advice: &Advice, sample: &Sample) {
         let Some(cluster) = entry(&mut self.all, key(sample.resource.cluster.as_ref())) else { return };
         cluster.at = sample.at;

@@ -127,8 +127,7 @@ fn opens_after_its_duration_and_closes_at_the_limit() {
     let run = Run::new(rule(Query::value("m"), open)).values(&[101.0, 100.0, 101.0, 102.0, 120.0, 100.0]);
     assert_eq!(run.story(), "open 60, closed 75");
     assert_eq!(run.events[0].summary, r#"r: m{k="x"} is 120 on node a of cluster shop (limit 100)"#);
-    let cause = "Rule: m above 100 for 30 s. It began at 1970-01-01 00:00:30 UTC or earlier.";
-    assert_eq!(run.events[0].cause, cause);
+    assert_eq!((&*run.events[0].cause, run.events[0].began_at().timestamp()), ("Rule: m above 100 for 30 s.", 30));
 }
 
 #[test]

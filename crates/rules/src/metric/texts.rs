@@ -102,15 +102,14 @@ impl Settings {
         let summary = format!("{name}: {subject} is {bound}{number}{}{limit}", on(&series.origin));
         let state = match self.trigger {
             Trigger::Limit { open, close } if !open.is_met(value.number) => {
-                format!("The issue closes when the value is {}.", words(close))
+                format!(" The issue closes when the value is {}.", words(close))
             }
-            // The problem may be older than the first sample.
-            _ => format!("It began at {} or earlier.", figure::time(date(began))),
+            _ => String::new(),
         };
         let partial = if value.is_partial { " The samples cover only a part of the period." } else { "" };
         // The user's own summary may lack the value.
         let measured = if self.alert.has_summary() { format!("Measured {bound}{figures}. ") } else { String::new() };
-        let cause = format!("{measured}Rule: {}. {state}{partial}", self.description());
+        let cause = format!("{measured}Rule: {}.{state}{partial}", self.description());
         let severity = if is_critical { Severity::Critical } else { self.alert.severity() };
         let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(self.default_remedy());
         let mut finding = self.open(resource, &series.labels, details.with_evidence([reading]), began, at);

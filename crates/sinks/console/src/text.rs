@@ -54,9 +54,9 @@ impl Text {
         if let Some(acknowledgement) = issue.acknowledgement() {
             self.acknowledgement(acknowledgement, out);
         }
-        let resource = issue.key.resource().to_string();
-        if !issue.key.resource().is_empty() && !issue.summary.contains(&resource) {
-            self.field("where", &resource, out);
+        let location = tidegate_event::internal::location(&issue.key);
+        if !location.is_empty() && !issue.summary.contains(&location.to_string()) {
+            self.field("where", &location.to_string(), out);
         }
         if issue.key.origin() == Origin::Own {
             self.field("cause", &issue.cause, out);

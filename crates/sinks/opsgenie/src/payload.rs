@@ -1,7 +1,7 @@
 //! The request bodies.
 
 use serde_json::{Map, Value, json};
-use tidegate_event::internal::label_details;
+use tidegate_event::internal::{label_details, location};
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{Acknowledgement, IssueEvent, Reading, Severity, figure};
 use tidegate_sink::FieldValues;
@@ -55,7 +55,7 @@ pub(crate) fn message(issue: &IssueEvent) -> String {
 
 /// Returns the current state of an open issue.
 pub(crate) fn description(issue: &IssueEvent) -> String {
-    let resource = issue.key.resource();
+    let resource = location(&issue.key);
     let resource = if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) + "\n" };
     let command = issue.guide_command().map(|command| format!("Guide: run `{command}`"));
     let links = issue.links().into_iter().map(|link| format!("{}: {}", link.title, link.url));
@@ -66,7 +66,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
         acknowledgement,
         cause,
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
-        titled("What to do: ", cut(&issue.remedy, REMEDY)),
+        if issue.is_recovered() { String::new() } else { titled("What to do: ", cut(&issue.remedy, REMEDY)) },
         links,
         titled("Where: ", resource) + "Since: " + &issue.since_for_message(),
         titled("Measured:\n", measurements(issue)),
@@ -76,7 +76,11 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
 
 /// Returns the body of a note that updates an alert whose fields cannot be changed.
 pub(crate) fn note(issue: &IssueEvent, fields: &FieldValues) -> Value {
-    let headline = format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue));
+    let headline = if issue.is_recovered() {
+        format!("Recovered: {}", line(issue.title(), MESSAGE))
+    } else {
+        format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue))
+    };
     json!({ "source": SOURCE, "note": paragraphs([headline, description(issue)]) })
 }
 

@@ -12,7 +12,10 @@ use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
-use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Stamp, Subject, Waiting, batch_key, closed_by_hand, read_episode};
+use crate::lane::{
+    Delivered, ISSUES, LaneRecord, NOTIFICATIONS, Stamp, Subject, Waiting, alerts_key, batch_key, closed_by_hand,
+    read_episode,
+};
 use crate::pipeline::Chain;
 use crate::saved::events::{SavedEvents, find_issue};
 use crate::saved::logs::{end_of, look_through};
@@ -105,6 +108,13 @@ impl Records {
             alerts.entry(integration.into()).or_default().push(delivery);
         }
         Ok(alerts)
+    }
+
+    /// Returns whether the alerts of an integration stay open after its removal.
+    #[doc(hidden)]
+    pub async fn keeps_alerts(&self, integration: &str) -> bool {
+        let lane = LaneRecord::find(&**self.state(), &alerts_key(integration)).await;
+        lane.ok().flatten().is_none_or(|lane| lane.keeps_alerts())
     }
 
     /// Deletes the record of an [open alert](Self::open_alerts) that was closed. Call it only while no router uses the store.

@@ -76,12 +76,11 @@ fn describes_disk_usage() {
         &[
             (
                 format!("Disk /var on {NODE} is 82.5 % full (limit 80 %)"),
-                "412.5 GiB of 500.0 GiB used (82.5 %, limit 80 %). It began at 2023-11-14 22:13:20 UTC or earlier.",
+                "412.5 GiB of 500.0 GiB used (82.5 %, limit 80 %).",
             ),
             (
                 format!("Disk /var on {NODE} is 92.0 % full (limit 80 %)"),
-                "460.0 GiB of 500.0 GiB used (92.0 %, limit 80 %, critical from 90 %). It began at 2023-11-14 \
-                 22:13:20 UTC or earlier.",
+                "460.0 GiB of 500.0 GiB used (92.0 %, limit 80 %, critical from 90 %).",
             ),
             (
                 format!("Disk /var on {NODE} is 80.0 % full (limit 80 %)"),

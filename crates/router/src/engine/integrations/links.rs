@@ -2,43 +2,49 @@
 
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use tidegate_delivery::Integration;
-use tidegate_event::internal::set_acknowledge_command;
-use tidegate_event::{Event, Guide, IssueEvent};
+use tidegate_detect::internal::Invocation;
+use tidegate_event::internal::{Escalation, set_escalation};
+use tidegate_event::{Event, Guide, IssueEvent, Name};
 use tidegate_sink::Delivery;
 
 pub(super) struct Links {
     pub(super) guide: Option<Guide>,
     pub(super) external_url: Option<String>,
     pub(super) acknowledge_command: Option<String>,
+    pub(super) invocation: Invocation,
 }
 
 impl Links {
-    /// Adds the links to the issues, and the acknowledge command to those that `will_escalate`.
+    /// Adds the links to the issues, and the escalation to those that have a `next_step`.
     ///
     /// An event is copied only if it changes.
-    pub(super) fn add_to(
+    pub(super) fn add_to<'a>(
         &self,
         mut batch: Vec<Delivery>,
         to: &Integration,
-        will_escalate: impl Fn(&IssueEvent) -> bool,
+        next_step: impl Fn(&IssueEvent) -> Option<(DateTime<Utc>, &'a Name)>,
     ) -> Vec<Delivery> {
         let command = self.command_for(to);
         for delivery in &mut batch {
             let Event::Issue(issue) = &*delivery.event else { continue };
             // A link may be the reason for a rejection.
             if issue.is_plain() {
+                if let Some(remedy) = self.invocation.adapt(&issue.remedy) {
+                    delivery.event = Arc::new(IssueEvent { remedy: remedy.into(), ..IssueEvent::clone(issue) }.into());
+                }
                 continue;
             }
             let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
-            let command = command.filter(|_| !issue.is_closed() && will_escalate(issue));
-            if guide.is_none() && command.is_none() && self.external_url.is_none() {
+            let step = (!issue.is_closed()).then(|| next_step(issue)).flatten();
+            if guide.is_none() && step.is_none() && self.external_url.is_none() {
                 continue;
             }
             let mut issue = IssueEvent::clone(issue);
-            if let Some(command) = command {
-                let command = format!("{command} {}", issue.episode);
-                set_acknowledge_command(&mut issue, Some(command.into()));
+            if let Some((at, integration)) = step {
+                let command = command.map(|start| self.invocation.adapt_command(&format!("{start} {}", issue.episode)));
+                set_escalation(&mut issue, Some(Escalation { integration: integration.clone(), at, command }));
             }
             if let Some(guide) = guide {
                 issue = issue.with_guide(guide.clone());

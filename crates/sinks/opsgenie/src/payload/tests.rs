@@ -1,4 +1,4 @@
-use tidegate_event::internal::with_source_labels;
+use tidegate_event::internal::{set_within_limit, with_source_labels};
 use tidegate_event::{Guide, IssueKey, IssueState, Reading, Resource};
 use tidegate_testkit::sample::{self, Episode};
 
@@ -78,4 +78,13 @@ fn source_labels_fill_the_details_up_to_the_limit() {
             details(&issue).iter().map(|(name, value)| width(name) + width(value.as_str().expect("a text"))).sum();
         assert!((7_700..=8_000).contains(&total), "{total}");
     }
+}
+
+#[test]
+fn note_about_a_recovery_names_no_severity_and_no_remedy() {
+    let mut issue = IssueEvent { summary: "Recovered: High load".to_owned(), ..sample::issue() };
+    set_within_limit(&mut issue.key, true);
+    let body = note(&issue, &FieldValues::default());
+    let text = body["note"].as_str().expect("a note");
+    assert!(text.starts_with("Recovered: High load\n") && !text.contains("What to do"), "{text}");
 }
