@@ -28,7 +28,7 @@ pub(crate) fn sentence(advice: &str) -> String {
 }
 
 fn filling_volume(figures: &ClusterFigures) -> Option<String> {
-    let days = facts::days_until_full(figures).filter(|days| *days < FULL_WITHIN)?;
+    let days = facts::days_until_full(&figures.volumes).filter(|days| *days < FULL_WITHIN)?;
     let volume = figures.volumes.iter().find(|volume| volume.days_until_full == Some(days))?;
     let remedy = if volume.is_database {
         "Enlarge it, or scavenge."

@@ -11,11 +11,11 @@ use tidegate_detect::internal::{Impact, is_outage, safeguard};
 use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
 
-use crate::advice;
 use crate::consumers::{self, Consumer};
 use crate::lags::{self, ConsumerLag};
 use crate::nodes::{self, Node};
 use crate::verdict::{HealthSummary, Problem};
+use crate::{advice, volumes};
 
 /// The most problems in [`Details`].
 pub(crate) const MAX_ISSUES: usize = 100;
@@ -195,7 +195,11 @@ impl<'a> Reader<'a> {
     pub fn cluster(&self, name: Option<Name>, parts: &Parts<'_>) -> Cluster {
         let Self { handle, snapshot, now } = *self;
         let statuses: Vec<_> = parts.nodes.iter().filter_map(|node| handle.readings().node(node)).collect();
-        let nodes = nodes::list(&statuses, &parts.issues, handle.rule_names(), now);
+        let mut nodes = nodes::list(&statuses, &parts.issues, handle.rule_names(), now);
+        for node in &mut nodes {
+            let issues = if node.open_issues > 0 { &parts.issues[..] } else { &[] };
+            node.volumes = volumes::of_node(handle.readings(), name.as_ref(), node, issues);
+        }
         let has_members = nodes.iter().any(|node| node.is_member);
         let (nodes, machines): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| node.is_member || !has_members);
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();

@@ -4,6 +4,9 @@ use chrono::{DateTime, Utc};
 use tidegate_event::figure::bytes;
 use tidegate_router::{ClusterFigures, VolumeFigures};
 
+use crate::cluster::Cluster;
+use crate::volumes::tightest;
+
 /// A figure with its title.
 #[derive(Debug)]
 pub struct Fact {
@@ -12,11 +15,11 @@ pub struct Fact {
 }
 
 /// Returns the figures that are known.
-pub fn list(figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
+pub fn list(cluster: &Cluster, figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
     let all = [
         ("Writes", writes(figures)),
-        ("Log growth", figures.bytes_per_day.map(growth)),
-        ("Least free space", free_space(figures)),
+        ("Data written", figures.bytes_per_day.map(growth)),
+        ("Least free space", free_space(&cluster.shown_volumes(&figures.volumes))),
         ("Certificate", figures.certificate_expires_at.map(|at| expiry(at, now))),
         ("License", figures.license_expires_at.map(|at| expiry(at, now))),
         ("Last scavenge", scavenge(figures, now)),
@@ -48,8 +51,8 @@ pub fn growth(bytes_per_day: f64) -> String {
 }
 
 /// Returns the days until the first volume is full.
-pub(crate) fn days_until_full(figures: &ClusterFigures) -> Option<f64> {
-    figures.volumes.iter().filter(|volume| volume.current).filter_map(|volume| volume.days_until_full).reduce(f64::min)
+pub(crate) fn days_until_full<'a>(volumes: impl IntoIterator<Item = &'a VolumeFigures>) -> Option<f64> {
+    volumes.into_iter().filter(|volume| volume.current).filter_map(|volume| volume.days_until_full).reduce(f64::min)
 }
 
 /// Names a volume with its node: `/data on db1:2113`.
@@ -66,10 +69,11 @@ fn writes(figures: &ClusterFigures) -> Option<String> {
     events.into_iter().chain(size).reduce(|events, size| format!("{events}, {size}"))
 }
 
-fn free_space(figures: &ClusterFigures) -> Option<String> {
-    let least = figures.volumes.iter().filter(|volume| volume.current).min_by(|a, b| a.free.total_cmp(&b.free))?;
-    let forecast = days_until_full(figures).map(|left| format!(", a volume is full in {}", days(left)));
-    Some(format!("{} ({}){}", bytes(least.free), volume_name(least), forecast.unwrap_or_default()))
+fn free_space(volumes: &[&VolumeFigures]) -> Option<String> {
+    let least = tightest(volumes, |volume| volume.free).into_iter();
+    let least = least.map(|volume| format!("{} ({})", bytes(volume.free), volume_name(volume)));
+    let forecast = days_until_full(volumes.iter().copied()).map(|left| format!("a volume is full in {}", days(left)));
+    least.chain(forecast).reduce(|text, next| format!("{text}, {next}"))
 }
 
 fn expiry(at: DateTime<Utc>, now: DateTime<Utc>) -> String {

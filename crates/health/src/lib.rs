@@ -32,6 +32,8 @@ mod nodes;
 mod post_mortem;
 mod report;
 mod verdict;
+#[doc(hidden)]
+mod volumes;
 
 pub use post_mortem::PostMortem;
 pub use report::HealthReport;
@@ -47,4 +49,5 @@ pub mod internal {
     pub use crate::lags::ConsumerLag;
     pub use crate::nodes::{Health, Latest, Node, Peer};
     pub use crate::verdict::HealthSummary;
+    pub use crate::volumes::Volume;
 }

@@ -13,6 +13,7 @@ use tidegate_event::{
 use tidegate_router::NodeStatus;
 
 use crate::format::optional_time;
+use crate::volumes::Volume;
 
 /// How long a reading is current at least.
 const READING_AGE: TimeDelta = TimeDelta::minutes(1);
@@ -65,6 +66,8 @@ pub struct Node {
     #[serde(skip)]
     pub data_at: DateTime<Utc>,
     pub readings: Vec<Latest>,
+    #[serde(skip)]
+    pub volumes: Vec<Volume>,
     #[serde(skip)]
     pub metrics_interval: Option<TimeDelta>,
     /// Whether it leads a majority. A leader that is cut off keeps its `state` for a while.

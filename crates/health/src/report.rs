@@ -14,6 +14,7 @@ use crate::cluster::{Details, Reader};
 use crate::consumers::Consumer;
 use crate::nodes::Node;
 use crate::verdict::{HealthState, Problem};
+use crate::volumes::tightest;
 use crate::{advice, facts, format};
 
 /// The most entries of a section, so that the report fits on a screen.
@@ -189,14 +190,17 @@ impl HealthReport {
             current.map(|latest| &latest.sample).max_by(|a, b| a.value().total_cmp(&b.value())).map(format::value)
         };
         let volumes = self.details.figures.volumes.iter().filter(|volume| volume.current && volume.node == node.name);
-        let fullest = volumes.min_by(|a, b| (a.free / a.size).total_cmp(&(b.free / b.size)));
+        let volumes: Vec<_> = volumes.filter(|volume| node.shows(Some(&volume.name))).collect();
+        let fullest = tightest(&volumes, |volume| volume.free / volume.size).into_iter();
+        let fullest =
+            fullest.map(|volume| format!("{} of {} ({})", bytes(volume.free), bytes(volume.size), volume.name));
         let cells = [
             node.name.as_deref().map(str::to_owned),
             Some(node.role().to_owned()),
             node.version.as_deref().map(str::to_owned),
             reading("tidegate.replication_lag"),
             reading("tidegate.memory_usage"),
-            fullest.map(|volume| format!("{} of {} ({})", bytes(volume.free), bytes(volume.size), volume.name)),
+            fullest.reduce(|database, other| format!("{database}, {other}")),
         ];
         cells.map(|cell| line(cell.as_deref().unwrap_or("-")))
     }
@@ -209,7 +213,7 @@ impl fmt::Display for HealthReport {
         writeln!(f)?;
         self.write_nodes(f)?;
         writeln!(f)?;
-        for fact in facts::list(figures, self.now) {
+        for fact in facts::list(cluster, figures, self.now) {
             writeln!(f, "{}: {}", fact.title, line(&fact.text))?;
         }
         for (title, consumers) in [("Projections", projections), ("Subscriptions", subscriptions)] {

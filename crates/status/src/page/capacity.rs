@@ -49,7 +49,7 @@ struct Cluster<'a> {
 impl Capacity {
     pub(super) fn of_cluster(monitor: &Monitor, details: &Details) -> Option<Self> {
         let cluster = Cluster::new(monitor, details.cluster.name.as_ref()?, &details.figures, &details.not_watched);
-        let writes = Bars::of_bytes("log writes per day".to_owned(), &cluster.figures.days, None, cluster.today);
+        let writes = Bars::of_bytes("data written per day".to_owned(), &cluster.figures.days, None, cluster.today);
         let charts = cluster.load_and_memory().into_iter().chain(cluster.disk());
         Some(Self { charts: charts.chain(writes.has_data().then_some(writes)).collect() })
     }
@@ -65,6 +65,11 @@ impl Capacity {
         cluster.member(resource.node.as_ref())?;
         let charts: Vec<_> = cluster.load_and_memory().into_iter().filter(Bars::has_data).collect();
         (!charts.is_empty()).then_some(Self { charts })
+    }
+
+    /// Returns whether there is data of more than one day. A chart with a single bar would be a grey box.
+    fn has_history(&self) -> bool {
+        self.charts.iter().any(Bars::has_history)
     }
 }
 

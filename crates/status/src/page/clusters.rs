@@ -100,7 +100,8 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
     let clusters = clusters::search(&monitor, &search, paging.with_limit(ITEMS)).await?;
     let clusters = clusters.map(|cluster| {
         let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
-        (cluster, facts::list(&figures, monitor.now()), Strip::new(&figures.uptime, monitor.now()))
+        let facts = facts::list(&cluster, &figures, monitor.now());
+        (cluster, facts, Strip::new(&figures.uptime, monitor.now()))
     });
     let mut sources = sources::list(&monitor, Paging::all()).await?;
     sources.items.order_by_key(|source| (source.state != "unavailable", source.state == "working"));
@@ -154,7 +155,7 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         coverage.resource.cluster == cluster.name && (cluster.name.is_some() || is_listed())
     };
     let coverages = snapshot.coverage.iter().filter(is_shown).collect();
-    let facts = facts::list(&details.figures, monitor.now());
+    let facts = facts::list(cluster, &details.figures, monitor.now());
     let drawing = Drawing::new(cluster);
     let incidents = Incidents::new(closed).of(cluster.name.as_deref().unwrap_or_default());
     Ok(html(&ClusterPage {
@@ -214,8 +215,19 @@ fn row_mutes<'a>(mutes: &'a [Mute], cluster: &Cluster) -> Muted<'a> {
 }
 
 /// Returns the highest current value of a metric in a cluster.
-fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
-    let readings = cluster.nodes_and_machines().flat_map(|node| &node.readings);
+fn highest<'a>(cluster: &'a Cluster, metric: &str) -> Option<String> {
+    let is_shown = &cluster.shown_parts();
+    let shown =
+        |node: &'a Node| node.readings.iter().filter(move |one| is_shown(node, one.sample.resource.part.as_ref()));
+    highest_of(cluster.nodes_and_machines().flat_map(shown), metric)
+}
+
+/// Returns the highest current value of a metric in the row of a node.
+fn highest_on(node: &Node, metric: &str) -> Option<String> {
+    highest_of(node.readings.iter().filter(|one| node.shows(one.sample.resource.part.as_ref())), metric)
+}
+
+fn highest_of<'a>(readings: impl Iterator<Item = &'a Latest>, metric: &str) -> Option<String> {
     let current = readings.filter(|Latest { sample, current }| *current && *sample.name == *metric);
     let highest = current.map(|latest| &latest.sample).max_by(|a, b| a.value().total_cmp(&b.value()));
     highest.map(layout::value)

@@ -35,11 +35,17 @@ impl Bars {
             Some(Bar { value, peak: value, text: figure::bytes(value) })
         });
         let scale = Course { metric: "".into(), unit: "By".into(), limit, points: Trace::default() };
-        Self { title, summary: format!("highest {}", figure::bytes(highest(&days))), note: None, scale, days }
+        let summary = figure::bytes(highest(&days));
+        let bars = Self { title, summary: format!("{summary} so far"), note: None, scale, days };
+        if bars.has_history() { Self { summary: format!("highest {summary}"), ..bars } } else { bars }
     }
 
     pub(super) fn has_data(&self) -> bool {
         self.days.iter().any(|(_, bar)| bar.is_some())
+    }
+
+    pub(super) fn has_history(&self) -> bool {
+        self.days.iter().filter(|(_, bar)| bar.is_some()).count() > 1
     }
 
     /// Returns the value at the upper edge.

@@ -26,7 +26,8 @@ pub(super) struct Trend {
 
 /// Returns the metrics of a node: lag, load, memory and disks first.
 pub(super) fn of_node<'a>(readings: &Readings, node: &'a Node) -> Vec<(&'a Latest, Course)> {
-    let mut all: Vec<&Latest> = node.readings.iter().collect();
+    let mut all: Vec<&Latest> =
+        node.readings.iter().filter(|one| node.shows(one.sample.resource.part.as_ref())).collect();
     all.order_by_key(|latest| COLUMNS.iter().position(|(name, _)| **name == *latest.sample.name).unwrap_or(usize::MAX));
     all.into_iter()
         .filter_map(|latest| Some((latest, readings.course(&latest.sample.resource, &latest.sample.name)?)))
