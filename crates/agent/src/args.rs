@@ -27,7 +27,7 @@ mod test;
 mod test_rule;
 mod time;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, StyledStr, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -332,13 +332,56 @@ impl Command {
             Self::ManualPage => "manual-page",
         }
     }
+
+    /// Returns which configuration file the command line selects.
+    pub(crate) fn file_use(&self) -> FileUse<'_> {
+        let (is_used, named) = match self {
+            Self::Test(TestArgs { file, .. })
+            | Self::Preview(PreviewArgs { file, .. })
+            | Self::Metrics(MetricsArgs { file, .. })
+            | Self::TestRule(TestRuleArgs { file, .. })
+            | Self::State(TransferArgs { file, .. }) => (true, file.config.as_deref()),
+            Self::Status(StatusArgs { state, .. })
+            | Self::Dead(DeadArgs { state, .. })
+            | Self::Replay(ReplayArgs { state, .. })
+            | Self::Close(CloseArgs { state, .. })
+            | Self::Ack(AckArgs { state, .. })
+            | Self::Mute(MuteArgs { state, .. })
+            | Self::Explain(ExplainArgs { state, .. })
+            | Self::Route(RouteArgs { state, .. })
+            | Self::Repair(RepairArgs { state, .. })
+            | Self::Reload(state) => (state.state_dir.is_none(), state.file.config.as_deref()),
+            Self::Check(args) => (true, args.file()),
+            Self::Health(args) => (args.addresses.is_empty(), args.config.as_deref()),
+            Self::Record(args) => (args.nodes.is_empty(), args.config.as_deref()),
+            // With the service's file, these two would start a second agent, or page people.
+            Self::Run(_)
+            | Self::Simulate(_)
+            | Self::Init(_)
+            | Self::Import(_)
+            | Self::Demo
+            | Self::Guide { .. }
+            | Self::Schema
+            | Self::Completions { .. }
+            | Self::ManualPage => (false, None),
+        };
+        named.map_or(if is_used { FileUse::Default } else { FileUse::None }, FileUse::Named)
+    }
+}
+
+/// The configuration file on a command line.
+pub(crate) enum FileUse<'a> {
+    /// The command reads none, or selects it in its own way.
+    None,
+    Default,
+    Named(&'a Path),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArgs {
-    /// The configuration file
-    #[arg(short, long, global = true, value_name = "FILE", default_value = DEFAULT_FILE, value_parser = path())]
-    pub(crate) config: PathBuf,
+    /// The configuration file [default: tidegate.toml, or else /etc/tidegate/tidegate.toml]
+    #[arg(short, long, global = true, value_name = "FILE", value_parser = path())]
+    config: Option<PathBuf>,
 }
 
 /// The stored state: that of a configuration file, or a folder.

@@ -40,7 +40,8 @@ use tracing::Level;
 use crate::args::Command;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::PROGRAM;
+use crate::location::Location;
+use crate::program::{self, PROGRAM};
 use crate::run::session;
 use crate::run::stop::Stop;
 use crate::{hint, logging};
@@ -78,15 +79,21 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let context = Context::new(registry, screen.clone());
+    let context = Context::new(registry, screen.clone(), Location::of(&command));
+    if context.file != Location::Unused {
+        program::set_invocation(context.file.invocation());
+    }
     let name = command.name();
     let is_agent = matches!(command, Command::Run(_) | Command::Demo | Command::Simulate(_));
     let started = logging::start(&errors, &command);
     if let Some(hint) = hint::of(&command) {
         errors.print(logging::report(Level::WARN, hint));
     }
-    let result = match started {
-        Err(message) => Err(Failure::Variable(message)),
+    let note = context.file.note_on_service().await;
+    let checked =
+        started.map_err(Failure::Variable).and_then(|()| context.file.check_machine(&command, &context.registry));
+    let result = match checked {
+        Err(failure) => Err(failure),
         Ok(()) => dispatch(command, &context).await,
     };
     screen.set_status(None);
@@ -105,6 +112,10 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
         first.flush().await;
         last.print(message);
         last.flush().await;
+        if let Some(note) = note {
+            errors.print(note);
+            errors.flush().await;
+        }
     };
     // A pager may read much later, so only a signal ends the wait.
     session::or_stopped(printing, stop_signal()).await.map_or(ExitCode::FAILURE, |()| code)
@@ -139,8 +150,8 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Route(args) => route::run(args, context).await,
         Command::Guide { kind } => guide::run(kind.as_deref(), &context.registry),
         Command::Reload(args) => reload::run(&args, context).await,
-        Command::Repair(args) => repair::run(&args, &context.screen),
-        Command::State(args) => Box::pin(state::run(args)).await,
+        Command::Repair(args) => repair::run(&args, context),
+        Command::State(args) => Box::pin(state::run(args, context)).await,
         Command::Init(args) => Box::pin(init::run(args, context)).await,
         Command::Import(args) => import::run(&args),
         Command::Health(args) => Box::pin(health::run(args, context)).await,

@@ -1,9 +1,11 @@
-//! The environment of the commands: the registry, the output and the user.
+//! The environment of the commands: the registry, the output, the configuration file and the user.
 
 use std::sync::Arc;
 
 use tidegate::config::Registry;
 use tidegate::sinks::console::Screen;
+
+use crate::location::Location;
 
 /// The environment of a command.
 #[derive(Clone)]
@@ -12,11 +14,12 @@ pub(crate) struct Context {
     pub(crate) registry: Arc<Registry>,
     /// The output of the command, and of the sink `console`.
     pub(crate) screen: Screen,
+    pub(crate) file: Location,
 }
 
 impl Context {
-    pub(crate) fn new(registry: Registry, screen: Screen) -> Self {
-        Self { registry: Arc::new(registry.with_console(screen.clone())), screen }
+    pub(crate) fn new(registry: Registry, screen: Screen, file: Location) -> Self {
+        Self { registry: Arc::new(registry.with_console(screen.clone())), screen, file }
     }
 }
 

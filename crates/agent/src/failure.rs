@@ -68,7 +68,7 @@ impl Failure {
                     "replay" => &format!("If {PROGRAM} is running, this works without the file: --state-dir FOLDER\n"),
                     _ => "",
                 };
-                let hint = errors.iter().next().and_then(|error| hint::missing_file(error.file().as_ref()));
+                let hint = errors.iter().next().and_then(|error| hint::unreadable_file(error.file().as_ref()));
                 format!("{errors}\n{}{advice}", hint.unwrap_or_default())
             }
             Self::Variable(message) | Self::Router(message) | Self::Failed(message) => {

@@ -1,5 +1,7 @@
 //! The hints for command lines that are valid, but probably not what the user meant.
 
+use std::fs::File;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use tidegate::detect::internal::shell_word;
@@ -9,11 +11,7 @@ use tidegate::sinks::console::escape;
 
 use crate::args::{Command, DEFAULT_FILE};
 use crate::program::PROGRAM;
-
-/// The configuration directory of the service.
-const SERVICE_DIRECTORY: &str = "/etc/tidegate";
-/// The commands that are useful on a node agent too.
-const NODE_COMMANDS: [&str; 7] = ["check", "dead", "metrics", "reload", "repair", "run", "test"];
+use crate::{service, user};
 
 /// Returns one line with what happens, and what to type instead.
 pub(crate) fn of(command: &Command) -> Option<String> {
@@ -34,31 +32,45 @@ pub(crate) fn of(command: &Command) -> Option<String> {
     Some(format!("note: {}\n", escape(&hint)))
 }
 
-/// Returns what to type if `file` is the default one, and is not in the current directory.
-///
-/// No command chooses the file of the service by itself: on a node, it belongs to the node agent.
-pub(crate) fn missing_file(file: &Path) -> Option<String> {
-    if file != Path::new(DEFAULT_FILE) || file.exists() {
-        return None;
+/// Returns what to type if a configuration file is missing or forbidden.
+pub(crate) fn unreadable_file(file: &Path) -> Option<String> {
+    // Opening a named pipe would block.
+    let error = file.metadata().and_then(|found| found.is_file().then(|| File::open(file)).transpose()).err()?;
+    match error.kind() {
+        ErrorKind::PermissionDenied => with_sudo(),
+        ErrorKind::NotFound if file == Path::new(DEFAULT_FILE) => Some(format!(
+            "Run the command in the directory of {DEFAULT_FILE}, or name the file with --config FILE.\n{}",
+            if service::is_installed() { for_service() } else { String::new() }
+        )),
+        _ => None,
     }
-    let advice = format!("Run the command in the directory of {DEFAULT_FILE}, or name the file with --config FILE.\n");
-    if !Path::new(SERVICE_DIRECTORY).exists() {
-        return Some(advice);
-    }
-    let words: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    let suits_nodes = words.first().is_some_and(|name| NODE_COMMANDS.contains(&name.as_str()));
-    let machine = if suits_nodes { "on this machine, run" } else { "on the central machine, run this there" };
-    Some(format!("{advice}For the service {machine}:\n  {}\n", for_service(words)))
 }
 
-/// Returns the command with these arguments for the user and the file of the service.
-fn for_service(mut words: Vec<String>) -> String {
+/// Returns the advice to repeat this command with `sudo`; `None` if root has run it.
+pub(crate) fn with_sudo() -> Option<String> {
+    user::lacks_root().then(|| format!("Run the command with sudo:\n  {}\n", sudo_command(&arguments())))
+}
+
+/// Returns the advice to repeat this command with the file of the service.
+pub(crate) fn for_service() -> String {
+    format!("For the service, run:\n  {}\n", sudo_command(&with_service_file(arguments())))
+}
+
+fn arguments() -> Vec<String> {
+    std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect()
+}
+
+fn sudo_command(words: &[String]) -> String {
+    format!("sudo {PROGRAM} {}", words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" "))
+}
+
+fn with_service_file(mut words: Vec<String>) -> Vec<String> {
     let names_file =
         |word: &String| word.strip_suffix(DEFAULT_FILE).is_some_and(|flag| ["", "-c", "--config="].contains(&flag));
     words.retain(|word| !names_file(word) && word != "--config" && word != "-c");
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
-    words.splice(end..end, ["--config".to_owned(), format!("{SERVICE_DIRECTORY}/{DEFAULT_FILE}")]);
-    format!("sudo -u tidegate {PROGRAM} {}", words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" "))
+    words.splice(end..end, ["--config".to_owned(), service::FILE.to_owned()]);
+    words
 }
 
 fn file_as_filter(words: &[String]) -> Option<String> {
@@ -100,8 +112,8 @@ mod tests {
             ("status|-c|tidegate.toml|", "status '' FILE"),
         ] {
             let expected = expected.replace("FILE", "--config /etc/tidegate/tidegate.toml");
-            let command = for_service(words.split('|').map(str::to_owned).collect());
-            assert_eq!(command, format!("sudo -u tidegate {PROGRAM} {expected}"));
+            let command = sudo_command(&with_service_file(words.split('|').map(str::to_owned).collect()));
+            assert_eq!(command, format!("sudo {PROGRAM} {expected}"));
         }
     }
 }

@@ -23,6 +23,7 @@ mod context;
 mod failure;
 mod hint;
 mod limits;
+mod location;
 mod logging;
 mod measure;
 mod program;
@@ -30,8 +31,10 @@ mod prompt;
 mod query;
 mod report;
 mod run;
+mod service;
 #[cfg(test)]
 mod tests;
 mod toml;
+mod user;
 
 pub use self::agent::Agent;

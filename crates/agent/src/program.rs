@@ -3,8 +3,12 @@
 use std::fmt;
 use std::sync::OnceLock;
 
+use tidegate::detect::internal::Invocation;
+
 /// The running program. Displays as its name: `format!("{PROGRAM} check")`.
 pub(crate) static PROGRAM: Program = Program(OnceLock::new());
+
+static INVOCATION: OnceLock<Invocation> = OnceLock::new();
 
 pub(crate) struct Program(OnceLock<Settings>);
 
@@ -46,6 +50,20 @@ impl Program {
     pub(crate) fn has_steady_issues(&self) -> bool {
         self.0.get().is_none_or(|settings| settings.has_steady_issues)
     }
+}
+
+/// Stores the form of the commands in all messages of this process. Only the first call has an effect.
+pub(crate) fn set_invocation(invocation: Invocation) {
+    INVOCATION.get_or_init(|| invocation);
+}
+
+pub(crate) fn invocation() -> Invocation {
+    INVOCATION.get().cloned().unwrap_or_else(|| Invocation::new(PROGRAM.name(), false, None))
+}
+
+/// Returns a command that works as printed, for arguments such as `mute list`.
+pub(crate) fn command(arguments: &str) -> String {
+    invocation().command(arguments)
 }
 
 impl fmt::Display for Program {

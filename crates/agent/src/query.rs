@@ -1,5 +1,6 @@
 //! Passes the request of a command to the running agent, or answers it from the stored state.
 
+use std::error::Error;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -11,12 +12,12 @@ use tidegate::store::StoreErrorKind;
 use crate::args::StateArgs;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
-use crate::program::PROGRAM;
-use crate::report;
+use crate::program::{PROGRAM, command};
 use crate::run::integrations::valid_integrations;
 use crate::run::requests::{Request, Tools};
 use crate::run::state::{self, LOGS, failure};
 use crate::run::{control, shard};
+use crate::{hint, report, user};
 
 /// The parts of a configuration that requests need while the agent is stopped.
 pub(crate) struct Settings {
@@ -28,18 +29,20 @@ pub(crate) struct Settings {
 impl Settings {
     /// Reads the valid parts of the file, and the integrations in the state folder. Reads no secrets.
     pub(crate) fn read(config: Option<&Config>, dir: Option<&Path>, context: &Context) -> Self {
-        let Context { registry, screen } = context;
+        let Context { registry, screen, .. } = context;
         let (mut planned, errors) = config.map(|config| config.integrations(registry)).unwrap_or_default();
         let (created, has_errors) = dir.map(|dir| valid_integrations(dir, registry)).unwrap_or_default();
         planned.extend(created);
         if errors.is_some() || has_errors {
-            screen.say(format!("note: integrations with errors are left out; `{PROGRAM} check` lists the errors\n"));
+            screen
+                .say(format!("note: integrations with errors are left out; `{}` lists the errors\n", command("check")));
         }
         let alerts = config.map(|config| config.alert_settings(registry)).transpose();
         let windows = config.map(|config| config.mutes(registry)).transpose();
         if alerts.is_err() || windows.is_err() {
             screen.say(format!(
-                "note: the mutes or severities of the file are left out; `{PROGRAM} check` lists the errors\n"
+                "note: the mutes or severities of the file are left out; `{}` lists the errors\n",
+                command("check")
             ));
         }
         Self {
@@ -51,11 +54,11 @@ impl Settings {
 }
 
 /// Returns the configuration file if it has no state folder, or none yet.
-pub(crate) fn config_without_state(args: &StateArgs) -> Result<Option<Config>, Failure> {
+pub(crate) fn config_without_state(args: &StateArgs, context: &Context) -> Result<Option<Config>, Failure> {
     if args.state_dir.is_some() {
         return Ok(None);
     }
-    let config = Config::read(&args.file.config).map_err(Failure::Config)?;
+    let config = context.file.read()?;
     let storage = config.storage().map_err(Failure::Config)?;
     let is_missing = storage.dir().is_none_or(|dir| matches!(dir.try_exists(), Ok(false)));
     Ok(is_missing.then_some(config))
@@ -69,16 +72,16 @@ pub(crate) struct Stored {
 }
 
 /// Finds the state folder. Reads no other setting of the configuration file.
-pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
+pub(crate) fn stored(args: &StateArgs, context: &Context) -> Result<Stored, Failure> {
     let config = match args.state_dir {
         Some(_) => None,
-        None => Some(Config::read(&args.file.config).map_err(Failure::Config)?),
+        None => Some(context.file.read()?),
     };
     let storage = match (&args.state_dir, &config) {
         (None, Some(config)) => config.storage().map_err(Failure::Config)?,
         (dir, _) => Storage::at(dir.clone().unwrap_or_default()),
     };
-    let file = args.file.config.display();
+    let file = context.file.path().display();
     let Some(dir) = storage.dir().map(Path::to_path_buf) else {
         let message = format!(
             "{file} keeps the state in memory (`state_dir` is \"\"), but this command needs a state folder; to reload the \
@@ -90,11 +93,13 @@ pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
     let problem = match std::fs::metadata(&dir) {
         Err(error) if error.kind() == ErrorKind::NotFound && config.is_some() => {
             format!(
-                "{name} does not exist: {PROGRAM} has not run with this `state_dir` of {file} yet, or the disk is full"
+                "{name} does not exist: {PROGRAM} has not run with this `state_dir` of {file} yet, or the disk is full. If the \
+                 agent uses another file, name that with --config FILE"
             )
         }
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Err(denied(&dir, &error)),
         Err(error) => format!("cannot read {name}: {error}"),
-        Ok(_) if config.is_none() && !LOGS.iter().any(|log| dir.join(log).exists()) => {
+        Ok(_) if config.is_none() && LOGS.iter().all(|log| matches!(dir.join(log).try_exists(), Ok(false))) => {
             format!("{name} is not a state folder of {PROGRAM}")
         }
         Ok(_) => return Ok(Stored { dir, storage, config }),
@@ -102,9 +107,17 @@ pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
     Err(Failure::Failed(problem))
 }
 
+/// Describes a state folder that this user may not open.
+pub(crate) fn denied(dir: &Path, error: &dyn Error) -> Failure {
+    let advice =
+        hint::with_sudo().unwrap_or_else(|| "All its files must belong to the owner of the directory.".to_owned());
+    Failure::Failed(format!("cannot read {}: {}\n{}", dir.display(), chain(error), advice.trim_end()))
+}
+
 /// Answers a request about the stored state, and prints the answer on standard output.
 pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -> Result<String, Failure> {
-    let Stored { dir, storage, config } = stored(args)?;
+    let Stored { dir, storage, config } = stored(args, context)?;
+    let dir = user::enter(&dir)?;
     // The running program needs neither the file nor the secrets in the environment of this one.
     let answer = match state::open(&dir, &storage).await {
         Ok(state) => {
@@ -112,16 +125,23 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
             let registry = context.registry.clone();
             let of_route = config.as_ref().filter(|_| matches!(request, Request::Route(_)));
             let catalog = of_route.map(|config| config.catalog(&registry)).unwrap_or_default().into();
-            let tools = Tools { registry, state, integrations, alerts, catalog, windows, handle: None, member: None };
+            let tools = Tools {
+                registry,
+                state,
+                integrations,
+                alerts,
+                catalog,
+                windows,
+                handle: None,
+                member: None,
+                node_agents: None,
+            };
             answer_when_stopped(tools, &dir, config.as_ref(), request).await?
         }
         Err(error) if error.kind() == StoreErrorKind::InUse => control::send(&dir, &request)
             .await
             .unwrap_or_else(|cause| Err(format!("{}, which does not respond: {cause}", chain(&error)))),
-        Err(error) if error.kind() == StoreErrorKind::Denied => {
-            let advice = "run the command as the user of the agent, such as with `sudo -u tidegate`";
-            return Err(Failure::Failed(format!("cannot read {}: {}; {advice}", dir.display(), chain(&error))));
-        }
+        Err(error) if error.kind() == StoreErrorKind::Denied => return Err(denied(&dir, &error)),
         Err(error) => return Err(failure(&dir, &error)),
     };
     print(answer.map_err(Failure::Failed)?).await

@@ -1,7 +1,7 @@
 //! The running agent: its configuration, stores, reloads and shard, and the requests that it answers.
 
 pub(crate) mod certificate;
-mod changes;
+pub(crate) mod changes;
 pub(crate) mod configuration;
 pub(crate) mod control;
 mod file_watch;
@@ -11,6 +11,7 @@ pub(crate) mod integrations;
 mod private_file;
 pub(crate) mod reload;
 pub(crate) mod requests;
+mod rights;
 pub(crate) mod scheduled_tests;
 pub(crate) mod session;
 pub(crate) mod shard;

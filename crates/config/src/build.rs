@@ -97,7 +97,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     #[cfg(feature = "forward")]
     let sources = builder.node_agents(sources, &integrations, &status);
     let mutes = builder.mutes();
-    let unreadable = report.unreadable.take();
+    let (unreadable, files) = (report.unreadable.take(), report.files.take());
     let warnings = report.finish(root)?;
     let configured = match root.get("detector").map(|node| &node.value) {
         Some(Value::Table(table)) => table.entries.iter().map(|(key, _)| key.name.clone()).collect(),
@@ -129,6 +129,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         storage,
         warnings,
         unreadable,
+        files,
     })
 }
 
@@ -166,6 +167,16 @@ pub(crate) fn integrations(
     let report = Report::new(document).without_secrets();
     let integrations = Builder { report: &report, registry, root }.integrations();
     (integrations, report.finish(root).err())
+}
+
+/// Returns the `urls` of the integrations if all of them forward to a central agent.
+pub(crate) fn central_urls(document: &Document, root: &Table, registry: &Registry) -> Vec<String> {
+    let report = Report::new(document).without_secrets();
+    let builder = Builder { report: &report, registry, root };
+    if builder.forwarding().count() < builder.tables("integration").len() {
+        return Vec::new();
+    }
+    builder.forwarding().filter_map(|section| section.common::<Vec<String>>("urls")).flatten().collect()
 }
 
 /// Builds one integration from its table.

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::de::DeserializeOwned;
 use tidegate_router::{AlertSettings, MuteWindow};
 
-use crate::build::{alert_settings, build, integrations, mute_windows, shared_state, storage, value};
+use crate::build::{alert_settings, build, central_urls, integrations, mute_windows, shared_state, storage, value};
 use crate::difference::changes;
 use crate::document::{Document, Masks};
 use crate::report::{Problem, Report};
@@ -115,6 +115,12 @@ impl Config {
     /// checked.
     pub fn issue_kinds(&self, registry: &Registry) -> Vec<String> {
         crate::build::issue_kinds(&self.document, &self.root, registry)
+    }
+
+    /// Returns the URLs of the central agents, if forwarding to them is the only integration. The file is not checked.
+    #[doc(hidden)]
+    pub fn central_urls(&self, registry: &Registry) -> Vec<String> {
+        central_urls(&self.document, &self.root, registry)
     }
 
     /// Returns the issues that the valid parts of the file can open. Reads no secrets.

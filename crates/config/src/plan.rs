@@ -45,6 +45,7 @@ pub struct Plan {
     pub(crate) storage: Storage,
     pub(crate) warnings: Vec<ConfigError>,
     pub(crate) unreadable: Vec<UnreadableSetting>,
+    pub(crate) files: BTreeSet<PathBuf>,
 }
 
 /// A URL to request regularly while everything works, `[heartbeat]`.
@@ -106,6 +107,12 @@ impl Plan {
     #[doc(hidden)]
     pub fn unreadable(&self) -> &[UnreadableSetting] {
         &self.unreadable
+    }
+
+    /// Returns the paths that the file names: its secrets, certificates and logs.
+    #[doc(hidden)]
+    pub fn files(&self) -> impl Iterator<Item = &Path> {
+        self.files.iter().map(PathBuf::as_path)
     }
 
     /// Returns whether an integration for alerts has its secrets and files. If none is for alerts, any integration counts.

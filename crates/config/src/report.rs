@@ -1,10 +1,11 @@
 //! Collects the errors of a file.
 
 use std::cell::RefCell;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
 
-use tidegate_base::Secret;
 use tidegate_base::sort::OrderBy as _;
+use tidegate_base::{Secret, expand_home};
 
 use crate::document::{Document, Masks};
 use crate::error::MAX_COLLECTED;
@@ -72,6 +73,8 @@ pub(crate) struct Report<'a> {
     public: RefCell<HashSet<usize>>,
     /// The secrets that were read since they were last taken.
     pub(crate) secrets: RefCell<Vec<Secret>>,
+    /// The paths that the file names, including those of secrets.
+    pub(crate) files: RefCell<BTreeSet<PathBuf>>,
     /// Whether secrets are read and checked.
     pub(crate) reads_secrets: bool,
     /// Whether an unreadable secret or file is a warning instead of an error.
@@ -93,6 +96,7 @@ impl<'a> Report<'a> {
             recorded: RefCell::default(),
             public: RefCell::default(),
             secrets: RefCell::default(),
+            files: RefCell::default(),
             reads_secrets: true,
             allows_unreadable: false,
             unreadable: RefCell::default(),
@@ -115,6 +119,13 @@ impl<'a> Report<'a> {
     pub(crate) fn with_recorder(mut self, recorder: &'a Recorder) -> Self {
         self.recorder = Some(recorder);
         self
+    }
+
+    /// Records a path that the file names, and returns it. A relative one starts in the directory of the file.
+    pub(crate) fn path(&self, text: &str) -> Result<PathBuf, String> {
+        let path = self.document.folder().join(expand_home(text)?);
+        self.files.borrow_mut().insert(path.clone());
+        Ok(path)
     }
 
     /// Records a problem; duplicates are ignored.

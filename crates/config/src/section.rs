@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-#[cfg(feature = "source-kurrentdb")]
-use tidegate_base::expand_home;
 
 use crate::ConfigErrorKind;
 #[cfg(feature = "source-kurrentdb")]
@@ -144,8 +142,7 @@ impl<'a> Section<'a> {
     /// Returns a path that is a part of the value of `key`. A relative path starts in the folder of the file.
     #[cfg(feature = "source-kurrentdb")]
     pub(crate) fn path(&self, key: &str, path: &str) -> Result<PathConfig, Refused> {
-        let path = expand_home(path).map_err(|problem| self.refuse_at(key, problem))?;
-        Ok(self.report.document.folder().join(path).into())
+        self.report.path(path).map(Into::into).map_err(|problem| self.refuse_at(key, problem))
     }
 
     fn problem(&self, kind: ConfigErrorKind, key: &str, reason: &dyn fmt::Display) -> Problem {

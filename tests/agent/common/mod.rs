@@ -56,6 +56,8 @@ pub(crate) fn tidegate(args: &[&str]) -> Command {
 fn command(program: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(args).env_remove("TIDEGATE_LOG").env_remove("TIDEGATE_LOG_FORMAT");
+    // With these, the commands in messages have `sudo`.
+    command.env_remove("SUDO_USER").env_remove("INVOCATION_ID");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }

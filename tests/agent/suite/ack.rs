@@ -87,9 +87,14 @@ async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
         let text = message().expect("a message");
         let episode = text.split_once("`tidegate ack ").and_then(|(_, rest)| rest.split('`').next());
         assert_eq!(episode.is_some(), has_command, "{pager}{chat}: {text}");
+        let says_when = text.contains("To pager at 20") && text.contains("UTC, unless someone acknowledges it.");
+        assert_eq!(says_when, pager.is_empty(), "{pager}{chat}: {text}");
         if let Some(episode) = episode {
             assert_contains(&site.succeed(&["ack", episode, "--by", "anna"]), &["Memory", "Acknowledged by anna"]);
-            wait_until("an edit", || message().is_some_and(|text| !text.contains("tidegate ack"))).await;
+            wait_until("an edit", || {
+                message().is_some_and(|text| !text.contains("tidegate ack") && !text.contains("To pager"))
+            })
+            .await;
         }
         agent.stop().await;
     }

@@ -244,7 +244,7 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
         run(&["init", &file, "--node", &node.url(), "--integration", SINKS[4], "--integration", SINKS[5]]).stdout;
     assert_contains(
         &printed,
-        &["--policy-name tidegate-policy-2 ", &format!("tidegate init {file} --node-agents HOST")],
+        &["--policy-name tidegate-policy-2 ", "sudo tidegate init /etc/tidegate/tidegate.toml --node-agents HOST"],
     );
     assert_eq!(fs::read_to_string(other).expect("kept"), "{}");
     let statements =
@@ -253,4 +253,27 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
     let policies = in_manual.filter(|block| block.contains("Statement"));
     let expected: serde_json::Value = policies.map(|policy| statements(policy)[0].clone()).collect();
     assert_eq!(statements(&fs::read_to_string(site.path("tidegate-policy-2.json")).expect("written")), expected);
+}
+
+#[test]
+fn printed_step_creates_a_new_database_user_with_any_password() {
+    let init = |site: &Site, user| {
+        let arguments = ["init", "new.toml", "--node", "https://127.0.0.1:1", "--expected-nodes", "3", "--user", user];
+        Ended::of(tidegate(&arguments).current_dir(site.path(""))).stdout
+    };
+    assert!(!init(&Site::new(""), "admin").contains("/users"));
+    let site = Site::new("");
+    let printed = init(&site, "it's me");
+    site.write("kurrentdb-password", "a\"b\\c %s\n");
+    let (step, _) = printed.split_once("/users").expect("a step");
+    let (body, request) = step[step.find("printf").expect("a command")..].split_once("| curl").expect("a pipe");
+    let body = Ended::of(std::process::Command::new("sh").args(["-c", body]).current_dir(site.path(""))).stdout;
+    let expected =
+        serde_json::json!({ "loginName": "it's me", "fullName": "it's me", "groups": [], "password": "a\"b\\c %s" });
+    assert_eq!(serde_json::from_str::<serde_json::Value>(&body).expect("JSON"), expected);
+    assert!(request.ends_with("https://127.0.0.1:1"), "{request}");
+    assert_contains(
+        &printed,
+        &["-g tidegate kurrentdb-password /etc/tidegate/\n", "new.toml /etc/tidegate/tidegate.toml\n"],
+    );
 }

@@ -9,6 +9,7 @@ mod checks;
 #[path = "../common/mod.rs"]
 mod common;
 mod coverage;
+mod crash;
 mod demo;
 mod first_steps;
 mod guide;
@@ -41,6 +42,7 @@ mod rolling_restart;
 mod route;
 mod rule_commands;
 mod run;
+mod service;
 mod signals;
 mod simulate;
 mod slack;

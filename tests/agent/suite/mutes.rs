@@ -52,7 +52,10 @@ async fn mute_delays_an_alert_until_it_is_ended() {
     wait_until("the alert", || agent.output().contains("alert sent")).await;
     agent.stop().await;
     assert!(!explain().contains("muted"));
-    assert_contains(&site.fail(&["mute", "end", id]), &["no mute \"", "`tidegate mute list` shows all"]);
+    assert_contains(
+        &site.fail(&["mute", "end", id]),
+        &["no mute \"", "`tidegate mute list --config /", "/tidegate.toml` shows all"],
+    );
 }
 
 #[test]

@@ -83,8 +83,12 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
 
     node.stop().await;
     let received = |text: &str| webhook.messages().iter().any(|message| message.data.to_string().contains(text));
-    wait_until("the silent node", || received("the agent has sent no current data since")).await;
-    assert_eq!(opened("No measurements of agent on node never of cluster orders"), 1);
+    wait_until("the silent node", || received("The agent has sent no current data since")).await;
+    assert_eq!(opened("The node agent on node never of cluster orders sends no data"), 1);
+    let status = central_site.succeed(&["status"]);
+    assert_contains(&status, &["Node agents:\n  orders/a: last report ", "\n  orders/never: no report yet\n"]);
+    let status: serde_json::Value = serde_json::from_str(&central_site.succeed(&["status", "--json"])).expect("JSON");
+    assert_eq!([0, 1].map(|index| status["node_agents"][index]["last_report_at"].is_string()), [true, false]);
 
     let without = central_config(&server.url()).replace(", \"orders/never\"", "]\nremoved = [\"orders/never\"");
     central_site.write("tidegate.toml", format!("state_dir = \"state\"\n{without}"));

@@ -187,3 +187,15 @@ async fn local_node_and_removed_one_get_no_agent() {
     let printed = central.init();
     assert!(printed.matches("scp ").count() == 1 && !printed.contains("to `nodes`"), "{printed}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_is_down_keeps_its_step_and_a_former_one_gets_none() {
+    let central = Central::new();
+    assert_contains(&central.init(), &["The token lets a node report for every cluster"]);
+    central.edit("nodes = [\"orders/", "nodes = [\"orders/old:2113\", \"orders/");
+    central.cluster.kill(3);
+    let before = central.read("tidegate.toml");
+    let printed = central.init();
+    assert_contains(&printed, &["no longer has \"orders/old:2113\";", "from `nodes` to `removed`", "tidegate reload"]);
+    assert_eq!((printed.matches("scp ").count(), central.read("tidegate.toml")), (3, before), "{printed}");
+}

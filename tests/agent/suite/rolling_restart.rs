@@ -15,6 +15,7 @@ const TASK: &str = include_str!("../../../docs/reference/health.md");
 /// Replaces the commands of the script. `ssh` waits until the test has restarted the node, and fails without input.
 const COMMANDS: &str = r#"
 tidegate() { "$PROGRAM" "$@"; }
+sudo() { "$@"; }
 ssh() { echo "ssh for $node" >&2; read -r reply; }
 "#;
 const STEP: Duration = Duration::from_millis(200);

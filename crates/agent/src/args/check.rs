@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{DEFAULT_FILE, path};
+use super::path;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArgs {
-    /// The configuration file
-    #[arg(value_name = "FILE", default_value = DEFAULT_FILE, value_parser = path())]
-    file: PathBuf,
+    /// The configuration file [default: tidegate.toml, or else /etc/tidegate/tidegate.toml]
+    #[arg(value_name = "FILE", value_parser = path())]
+    file: Option<PathBuf>,
     /// The same as FILE
     #[arg(short, long, value_name = "FILE", conflicts_with = "file", value_parser = path())]
     config: Option<PathBuf>,
@@ -22,7 +22,7 @@ pub(crate) struct CheckArgs {
 }
 
 impl CheckArgs {
-    pub(crate) fn file(&self) -> &Path {
-        self.config.as_ref().unwrap_or(&self.file)
+    pub(super) fn file(&self) -> Option<&Path> {
+        self.config.as_deref().or(self.file.as_deref())
     }
 }

@@ -5,16 +5,14 @@ use std::time::Duration;
 
 use tidegate::base::parse_duration;
 
-use super::DEFAULT_FILE;
-
 #[derive(Debug, clap::Args)]
 pub(crate) struct HealthArgs {
     /// A node, such as https://node1:2113, or a connection string [default: the clusters in the configuration file]
     #[arg(value_name = "ADDRESS")]
     pub(crate) addresses: Vec<String>,
-    /// The configuration file
-    #[arg(short, long, value_name = "FILE", default_value = DEFAULT_FILE, conflicts_with = "addresses")]
-    pub(crate) config: PathBuf,
+    /// The configuration file [default: tidegate.toml, or else /etc/tidegate/tidegate.toml]
+    #[arg(short, long, value_name = "FILE", conflicts_with = "addresses")]
+    pub(super) config: Option<PathBuf>,
     /// Check only this configured cluster; with an address, sets the cluster name in the report
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,

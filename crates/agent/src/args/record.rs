@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use tidegate::base::parse_duration;
 
-use super::DEFAULT_FILE;
-
 #[derive(Debug, clap::Args)]
 pub(crate) struct RecordArgs {
     /// The file to write
@@ -15,9 +13,9 @@ pub(crate) struct RecordArgs {
     /// The nodes, such as http://127.0.0.1:2113 [default: the nodes in the configuration file]
     #[arg(value_name = "NODE")]
     pub(crate) nodes: Vec<String>,
-    /// The configuration file with the nodes, credentials and certificates
-    #[arg(short, long, value_name = "FILE", default_value = DEFAULT_FILE, conflicts_with = "nodes")]
-    pub(crate) config: PathBuf,
+    /// The configuration file with the nodes, credentials and certificates [default: tidegate.toml, or else /etc/tidegate/tidegate.toml]
+    #[arg(short, long, value_name = "FILE", conflicts_with = "nodes")]
+    pub(super) config: Option<PathBuf>,
     /// The cluster, if the configuration file has several
     #[arg(long, value_name = "NAME", conflicts_with = "nodes")]
     pub(crate) cluster: Option<String>,

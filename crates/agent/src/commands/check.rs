@@ -33,7 +33,7 @@ use crate::run::{certificate, control, shard};
 /// Validates a file, and with `--probe` the credentials of its integrations and the figures that its sources measure.
 pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Failure> {
     let screen = &context.screen;
-    let configuration = Configuration::read(args.file(), &context.registry)?;
+    let configuration = Configuration::read(context.file.path(), &context.registry)?;
     let plan = &configuration.plan;
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
     let tls = certificate::read_valid(ServerKind::Status, plan)?;
@@ -55,7 +55,8 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         text.push_str("Use --verbose to list all detector thresholds.\n");
     }
     // At the end, where people look.
-    let mut warnings = import_warnings(args.file()) + &left_open(&configuration).await;
+    let mut warnings = import_warnings(context.file.path()) + &left_open(&configuration).await;
+    warnings += &configuration.unreadable_for_service()?;
     if !args.probe {
         return Ok(text + &routing.warnings(&FoundNames::new()) + &warnings);
     }
@@ -65,6 +66,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     // The report still reads the detectors of `plan`.
     let copy = configuration.file.as_ref().map(|file| file.config.build(&context.registry)).transpose();
     let detectors = copy.map_err(Failure::Config)?.map(|mut plan| plan.take_detectors()).unwrap_or_default();
+    configuration.prepare_to_send()?;
     let probing = async {
         let mut failures = Vec::new();
         if let Some(settings) = plan.shared_state()

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tidegate::base::sort::OrderBy as _;
-use tidegate::config::{Config, Plan, Registry};
+use tidegate::config::Plan;
 use tidegate::event::{ClusterState, Commits};
 use tidegate::health::HealthReport;
 use tidegate::router::Leftover;
@@ -36,8 +36,8 @@ const UNKNOWN_HISTORY: &str = "Only a running agent can detect lost events. If t
                                data, copy the data and index directories of a stopped node before it starts.";
 
 pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, Failure> {
-    let read = if args.addresses.is_empty() { read_file } else { address::read };
-    let (plan, clusters) = read(&args, &context.registry)?;
+    let (plan, clusters) =
+        if args.addresses.is_empty() { read_file(&args, context)? } else { address::read(&args, &context.registry)? };
     let state_dir = plan.storage().dir().filter(|_| args.addresses.is_empty()).map(Path::to_path_buf);
     if let Some(node) = &args.ok_to_stop {
         let [cluster] = clusters.as_slice() else {
@@ -68,16 +68,16 @@ pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, F
 }
 
 /// Returns the plan of the file, and the selected clusters.
-fn read_file(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<KurrentDb>), Failure> {
-    let file = args.config.display();
+fn read_file(args: &HealthArgs, context: &Context) -> Result<(Plan, Vec<KurrentDb>), Failure> {
+    let path = context.file.path();
+    let file = path.display();
     let advice = format!("name a node instead: {PROGRAM} health https://node1:2113");
-    if args.config.try_exists().is_ok_and(|exists| !exists) {
-        let hint = crate::hint::missing_file(&args.config).unwrap_or_default();
+    if path.try_exists().is_ok_and(|exists| !exists) {
+        let hint = crate::hint::unreadable_file(path).unwrap_or_default();
         return Err(Failure::Usage(format!("{file} does not exist; {advice}\n{hint}").trim_end().to_owned()));
     }
     // The report needs no secret of an integration.
-    let plan =
-        Config::read(&args.config).and_then(|config| config.build_degraded(registry)).map_err(Failure::Config)?;
+    let plan = context.file.read()?.build_degraded(&context.registry).map_err(Failure::Config)?;
     let mut clusters = clusters_of(&plan);
     if clusters.is_empty() {
         return Err(Failure::Usage(format!("{file} has no source of type kurrentdb; {advice}")));

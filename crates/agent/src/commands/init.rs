@@ -6,6 +6,7 @@ mod integration;
 mod node_agents;
 mod questions;
 mod settings;
+mod steps;
 
 use std::fs::OpenOptions;
 use std::io::{self, ErrorKind, IsTerminal, Write};
@@ -21,6 +22,7 @@ use crate::args::{DEFAULT_FILE, InitArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
+use crate::service;
 
 const UNKNOWN_SIZE: &str = "The cluster size could not be read. Set `expected_nodes` to the number of voting nodes.\n";
 
@@ -103,22 +105,21 @@ fn next_steps(settings: &Settings, plan: &Plan, aws: Option<AwsSetup>, path: &st
         missing.map(|name| format!("save the secret in the file {name}, next to {path}")).collect();
     let policy = aws.as_ref().map(|aws| format!(" and the IAM policy {}", aws.file.display())).unwrap_or_default();
     steps.extend(aws.into_iter().flat_map(|aws| aws.commands));
-    if plan.integrations_without_logs().next().is_some() {
-        steps.push(if settings.nodes.is_empty() {
-            format!("add a `tail` source to {path}, because no source reads logs yet")
-        } else {
-            let comment = "node agents read the logs, and reach this machine as HOST";
-            format!("{PROGRAM} init {} --node-agents HOST    # {comment}", shell_word(path))
-        });
+    steps.extend(steps::create_user(settings, plan));
+    let lacks_logs = plan.integrations_without_logs().next().is_some();
+    if lacks_logs && settings.nodes.is_empty() {
+        steps.push(format!("add a `tail` source to {path}, because no source reads logs yet"));
     }
     steps.push(format!("{PROGRAM} check --probe{file}    # checks the credentials"));
     steps.push(format!("{PROGRAM} test{file}             # sends a test message"));
     steps.push(format!("{PROGRAM} run{file}              # status page: http://{STATUS_ADDRESS}"));
+    let (secrets, ca_file) = (settings.secret_files(), settings.ca_file.iter().map(Path::new));
+    let files = ca_file.filter(|path| path.is_relative()).chain(secrets.iter().map(Path::new));
+    steps.extend(cfg!(target_os = "linux").then(|| steps::copy_to_service(&settings.file, files)));
+    if lacks_logs && !settings.nodes.is_empty() {
+        let comment = "node agents read the logs, and reach this machine as HOST";
+        steps.push(format!("sudo {PROGRAM} init {} --node-agents HOST    # {comment}", service::FILE));
+    }
     let size = if settings.size.is_none() && !settings.nodes.is_empty() { UNKNOWN_SIZE } else { "" };
-    format!("Wrote {path}{policy}.\n{private}{size}{}", list_steps(steps))
-}
-
-fn list_steps(steps: Vec<String>) -> String {
-    let numbered = (1..).zip(steps).map(|(number, step)| format!("  {number}. {step}\n"));
-    format!("Next:\n{}", numbered.collect::<String>())
+    format!("Wrote {path}{policy}.\n{private}{size}{}", steps::list(steps))
 }

@@ -22,7 +22,7 @@ use crate::toml::quote;
 const WIDEST: usize = 72;
 
 pub(crate) async fn run(args: MetricsArgs, context: &Context) -> Result<String, Failure> {
-    let configuration = Configuration::read(&args.file.config, &context.registry)?;
+    let configuration = Configuration::read(context.file.path(), &context.registry)?;
     if measure::sources(&configuration.plan).next().is_none() {
         let file = escape(&configuration.name()).into_owned();
         return Err(Failure::Usage(format!("{file} has no source of metrics; add one, such as `type = \"host\"`")));

@@ -1,7 +1,6 @@
 //! `tidegate mute`: delays alerts, and lists and ends mutes.
 
 use tidegate::base::{Clock, SystemClock};
-use tidegate::config::Config;
 use tidegate::event::text;
 use tidegate::router::{Mute, MuteMatcher, NewMute};
 
@@ -19,7 +18,7 @@ pub(crate) async fn run(args: MuteArgs, context: &Context) -> Result<String, Fai
     let request = match args.command {
         None => {
             // With `--state-dir`, the file need not exist.
-            let config = Config::read(&args.state.file.config).ok();
+            let config = context.file.read().ok();
             let configured = config.map(|config| config.issue_kinds(&context.registry));
             let kinds = match &configured {
                 Some(kinds) => kinds.iter().map(String::as_str).collect(),
@@ -48,7 +47,7 @@ async fn mute_open_issues(
     unknown: String,
     context: &Context,
 ) -> Result<String, Failure> {
-    if query::stored(state).is_err() {
+    if query::stored(state, context).is_err() {
         return Err(Failure::Usage(unknown));
     }
     match query::run(state, requests::Request::Mute(request), context).await {

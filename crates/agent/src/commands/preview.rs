@@ -26,7 +26,7 @@ const DURATION: TimeDelta = TimeDelta::minutes(25);
 const SHORTEST_SECRET: usize = 4;
 
 pub(crate) fn run(args: &PreviewArgs, context: &Context) -> Result<String, Failure> {
-    let configuration = Configuration::read(&args.file.config, &context.registry)?;
+    let configuration = Configuration::read(context.file.path(), &context.registry)?;
     let planned = configuration.integration(&args.name)?;
     let integration = planned.integration();
     let now = SystemClock::new().now();

@@ -6,7 +6,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
-use tidegate::config::Registry;
 use tidegate::simulated::Recorder;
 use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::{GossipResponse, KurrentDb};
@@ -28,7 +27,7 @@ pub(crate) async fn run(args: RecordArgs, context: &Context) -> Result<String, F
         let (interval, shortest) = (args.interval.as_secs_f64(), SHORTEST_INTERVAL.as_secs_f64());
         return Err(Failure::Usage(format!("--interval is {interval} s; the shortest is {shortest} s")));
     }
-    let source = source(&args, &context.registry)?;
+    let source = source(&args, context)?;
     let name = escape(&args.file.display().to_string()).into_owned();
     let failed = |error: std::io::Error| Failure::Failed(format!("cannot write {name}: {error}"));
     let mut stop = Stop::listen()?;
@@ -54,12 +53,12 @@ pub(crate) async fn run(args: RecordArgs, context: &Context) -> Result<String, F
 }
 
 /// Returns the cluster with the nodes on the command line, or one of the configuration file.
-fn source(args: &RecordArgs, registry: &Registry) -> Result<KurrentDb, Failure> {
+fn source(args: &RecordArgs, context: &Context) -> Result<KurrentDb, Failure> {
     if !args.nodes.is_empty() {
         let source = KurrentDb::builder("recorded").with_nodes(&args.nodes).build();
         return source.map_err(|error| Failure::Usage(error.to_string()));
     }
-    let configuration = Configuration::read(&args.config, registry)?;
+    let configuration = Configuration::read(context.file.path(), &context.registry)?;
     let all: Vec<&KurrentDb> = configuration.plan.sources().iter().filter_map(|source| source.kurrentdb()).collect();
     let name = |source: &&KurrentDb| source.cluster().cluster.as_deref().unwrap_or_default().to_owned();
     let is_selected = |source: &&&KurrentDb| args.cluster.as_ref().is_none_or(|cluster| *cluster == name(source));

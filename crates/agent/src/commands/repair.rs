@@ -3,18 +3,19 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use tidegate::sinks::console::Screen;
 use tidegate::store::disk::{self, Damage};
 use tidegate::store::{DiskState, StoreError, StoreErrorKind};
 
 use crate::args::RepairArgs;
+use crate::context::Context;
 use crate::failure::{Failure, chain};
-use crate::query::stored;
+use crate::query::{denied, stored};
 use crate::run::state::{LOGS, failure};
+use crate::user;
 
 /// Checks the state file, and reads both logs completely. Blocks the thread.
-pub(crate) fn run(args: &RepairArgs, screen: &Screen) -> Result<String, Failure> {
-    let dir = stored(&args.state)?.dir;
+pub(crate) fn run(args: &RepairArgs, context: &Context) -> Result<String, Failure> {
+    let dir = user::enter(&stored(&args.state, context)?.dir)?;
     // The agent does the same at its start. It repairs single records by itself.
     DiskState::open(&dir).map_err(|error| refused(&dir, &error))?;
     let mut text = String::new();
@@ -39,7 +40,7 @@ pub(crate) fn run(args: &RepairArgs, screen: &Screen) -> Result<String, Failure>
             Ok(text)
         }
         (_, false) => {
-            screen.say(text);
+            context.screen.say(text);
             Err(Failure::Failed(format!(
                 "damaged records: {found}; remove them with --yes; their events are not delivered"
             )))
@@ -52,6 +53,7 @@ fn refused(dir: &Path, error: &StoreError) -> Failure {
         StoreErrorKind::InUse => Failure::Failed(format!("{}; stop it before the repair", chain(error))),
         // The error says what to do: this command cannot repair it.
         StoreErrorKind::Damaged => Failure::Failed(chain(error)),
+        StoreErrorKind::Denied => denied(dir, error),
         _ => failure(dir, error),
     }
 }

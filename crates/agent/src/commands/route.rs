@@ -16,7 +16,7 @@ pub(crate) async fn run(args: RouteArgs, context: &Context) -> Result<String, Fa
     if labels.is_empty() {
         return Err(Failure::Usage("all labels are empty; an alert needs one with a value".to_owned()));
     }
-    let Some(config) = query::config_without_state(&args.state)? else {
+    let Some(config) = query::config_without_state(&args.state, context)? else {
         return query::run(&args.state, requests::Request::Route(Request(labels)), context).await;
     };
     let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, context);

@@ -1,14 +1,25 @@
 //! `tidegate run`.
 
+use std::path::Path;
+
+use tidegate::config::{Config, Storage};
+use tidegate::sinks::console::{Screen, escape};
+use tracing::Level;
+
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::location::invocation_for_agent;
+use crate::logging;
+use crate::program::{self, PROGRAM};
 use crate::report::readings::Readings;
 use crate::run::configuration::Configuration;
 use crate::run::monitor;
 use crate::run::session::or_stopped;
 use crate::run::shard::{self, Member};
 use crate::run::stop::Stop;
+use crate::service::Starter;
+use crate::user::Owner;
 
 /// Monitors until stopped. Returns a summary of the end.
 pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Failure> {
@@ -19,9 +30,15 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
         let message = format!("--watch-config needs a configuration file: name one, or create {DEFAULT_FILE}");
         return Err(Failure::Usage(message));
     }
-    let configuration = match args.file() {
-        Some(path) => Configuration::read_for_start(path, &context.registry)?,
-        None => Configuration::from_flags(&args, &context.registry)?,
+    let starter = Starter::of_process();
+    program::set_invocation(invocation_for_agent(args.file(), starter));
+    let configuration = if let Some(path) = args.file() {
+        let config = Config::read(path).map_err(Failure::Config)?;
+        switch_user(config.storage().ok().as_ref().and_then(Storage::dir), starter, screen)?;
+        Configuration::build_for_start(path, config, &context.registry)?
+    } else {
+        switch_user(args.state_dir.as_deref(), starter, screen)?;
+        Configuration::from_flags(&args, &context.registry)?
     };
     if let Some((settings, dir)) = configuration.plan.shared_state().zip(configuration.plan.storage().dir()) {
         let member = Member::new(settings, dir)?;
@@ -31,7 +48,7 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
     let readings = (is_default && !args.print.json).then(|| Readings::new(screen.clone(), &args.rules));
     let start = configuration.start(context, async |reloader, plan| reloader.first_session(plan, readings).await);
     let (session, mut reloader) = match or_stopped(Box::pin(start), stop.signal()).await {
-        Ok(started) => started?,
+        Ok(result) => result?,
         Err(signal) => return Ok(format!("Stopped by {signal} before monitoring began.\n")),
     };
     let mut helpers = reloader.accept_requests(&mut stop, args.watch_config);
@@ -39,4 +56,16 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
     let end = monitor(session, &mut reloader, &mut stop, !is_default, screen).await?;
     helpers.shutdown().await;
     Ok(end.summary())
+}
+
+/// Becomes the owner of the state directory if root has typed the command. A unit or a container sets its user on purpose.
+fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> Result<(), Failure> {
+    let Some(dir) = dir.filter(|_| starter == Starter::Other) else { return Ok(()) };
+    if let Some(owner) = Owner::of(dir)
+        && owner.switch()?
+    {
+        let note = format!("note: {PROGRAM} runs as the user {}, who owns {}", owner.name(), dir.display());
+        screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));
+    }
+    Ok(())
 }

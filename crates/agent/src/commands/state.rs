@@ -2,22 +2,24 @@
 
 use std::path::Path;
 
-use tidegate::config::{Config, SharedState, Storage};
+use tidegate::config::{SharedState, Storage};
 use tidegate::postgres::{Shard, Transfer};
 use tidegate::router::StateDir;
 use tidegate::sinks::console::escape;
 use tidegate::store::Space;
 
 use crate::args::{TransferArgs, TransferCommand};
+use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::PROGRAM;
+use crate::program::{PROGRAM, command};
 use crate::run::integrations::{self, sealed};
 use crate::run::state;
+use crate::user;
 
-pub(crate) async fn run(args: TransferArgs) -> Result<String, Failure> {
-    let config = Config::read(&args.file.config).map_err(Failure::Config)?;
+pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String, Failure> {
+    let config = context.file.read()?;
     let Some(settings) = config.shared_state().map_err(Failure::Config)? else {
-        let file = args.file.config.display();
+        let file = context.file.path().display();
         return Err(Failure::Failed(format!(
             "{file} has no [shared_state]; add it, to name the database and the shard"
         )));
@@ -30,6 +32,7 @@ pub(crate) async fn run(args: TransferArgs) -> Result<String, Failure> {
     let shard = crate::run::shard::open(&settings)?;
     let name = format!("shard `{}`", settings.shard());
     let folder = escape(&dir.display().to_string()).into_owned();
+    let dir = &user::enter(dir)?;
     Ok(match args.command {
         TransferCommand::Import { .. } => {
             let transfer = import(&shard, &settings, dir, &storage).await?;
@@ -40,8 +43,9 @@ pub(crate) async fn run(args: TransferArgs) -> Result<String, Failure> {
             let summary = summary(&export(&shard, &settings, dir, &storage, false).await?);
             format!(
                 "Moved {name} to {folder}: {summary}.\n\
-                 To change the token or the database: edit [shared_state], then run `{PROGRAM} state import {folder}`.\n\
-                 To run a single agent instead: remove [shared_state], and set `state_dir` to this folder.\n"
+                 To change the token or the database: edit [shared_state], then run `{}`.\n\
+                 To run a single agent instead: remove [shared_state], and set `state_dir` to this folder.\n",
+                command(&format!("state import {folder}"))
             )
         }
         TransferCommand::Export { backup: true, .. } => {

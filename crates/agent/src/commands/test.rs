@@ -19,7 +19,9 @@ use crate::run::stop::Stop;
 /// Checks the credentials of the selected integrations and sends a test message to each.
 pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Failure> {
     let screen = &context.screen;
-    let configuration = Configuration::read(&args.file.config, &context.registry)?;
+    let configuration = Configuration::read(context.file.path(), &context.registry)?;
+    screen.say(configuration.unreadable_for_service()?);
+    configuration.prepare_to_send()?;
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {

@@ -25,7 +25,7 @@ use crate::run::configuration::Configuration;
 const MAX_VALUES: usize = 5;
 
 pub(crate) fn run(args: &TestRuleArgs, context: &Context) -> Result<String, Failure> {
-    let mut plan = Configuration::read(&args.file.config, &context.registry)?.plan;
+    let mut plan = Configuration::read(context.file.path(), &context.registry)?.plan;
     let detector = take_detector(&mut plan, &args.name)?;
     let sources = sources(&plan, args.source.as_deref())?;
     let file = input::name(&args.data);

@@ -2,6 +2,7 @@
 
 pub(crate) mod issues;
 pub(crate) mod json;
+pub(crate) mod node_agents;
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -12,7 +13,7 @@ use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
 use tidegate::router::{Health, Snapshot};
 use tidegate::sinks::console::escape;
 
-use crate::program::PROGRAM;
+use crate::program::command;
 
 /// The format of the times, which omits the seconds.
 const TIME: &str = "%Y-%m-%d %H:%M UTC";
@@ -45,7 +46,12 @@ pub(crate) fn mutes(snapshot: &Snapshot, now: DateTime<Utc>) -> String {
         let _ = writeln!(text, "  {}, until {}", escape(&mute.matcher.to_string()), mute.end.format(TIME));
     }
     if active.len() > LISTED_MUTES {
-        let _ = writeln!(text, "  and {} more (see `{PROGRAM} mute list`)", active.len() - LISTED_MUTES);
+        let _ = writeln!(
+            text,
+            "  and {} more (see `{command}`)",
+            active.len() - LISTED_MUTES,
+            command = command("mute list")
+        );
     }
     text
 }
@@ -76,7 +82,12 @@ pub(crate) fn components(snapshot: &Snapshot, store: &str) -> String {
             let _ = write!(text, ", dropped up to {}", integration.lost);
         }
         if integration.dead_letters > 0 {
-            let _ = write!(text, ", dead letters {} (see `{PROGRAM} dead list`)", integration.dead_letters);
+            let _ = write!(
+                text,
+                ", dead letters {} (see `{command}`)",
+                integration.dead_letters,
+                command = command("dead list")
+            );
         }
         text.push('\n');
     }

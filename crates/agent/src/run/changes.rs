@@ -8,7 +8,7 @@ use tidegate::config::ChangedSection;
 use crate::run::private_file;
 
 /// The file in the state folder with the summary of the last start.
-const FILE: &str = "last-start.txt";
+pub(crate) const LAST_START: &str = "last-start.txt";
 
 /// Returns the changed lines of the summary with a title, and saves it for the next start.
 pub(crate) fn since_last_start(dir: &Path, summary: &str) -> String {
@@ -28,7 +28,7 @@ pub(crate) fn describe(title: String, changed: &[ChangedSection], dir: Option<&P
 
 /// Returns the changed lines of the summary, and saves it for the next start or reload.
 fn since_last_summary(dir: &Path, summary: &str) -> String {
-    let file = dir.join(FILE);
+    let file = dir.join(LAST_START);
     let before = std::fs::read_to_string(&file).unwrap_or_else(|_| summary.to_owned());
     if let Err(error) = private_file::replace(&file, summary.as_bytes()) {
         tracing::warn!(%error, file = %file.display(), "cannot save the summary of the configuration");

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::PROGRAM;
+use crate::program::{self, PROGRAM};
 use crate::report::summary;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::integrations::{Created, Integrations};
@@ -32,6 +32,7 @@ use crate::run::socket::{ServerKind, Sockets};
 use crate::run::stores::Stores;
 use crate::run::unusable::Unusable;
 use crate::run::{certificate, changes, flags, threads};
+use crate::service::Starter;
 
 pub(crate) struct Configuration {
     /// The file; `None` for the default configuration.
@@ -99,12 +100,6 @@ impl Configuration {
     pub(crate) fn read(path: &Path, registry: &Registry) -> Result<Self, Failure> {
         let config = Config::read(path).map_err(Failure::Config)?;
         Self::build(path, config, registry)
-    }
-
-    /// Reads the configuration file of an agent that starts.
-    pub(crate) fn read_for_start(path: &Path, registry: &Registry) -> Result<Self, Failure> {
-        let config = Config::read(path).map_err(Failure::Config)?;
-        Self::build_for_start(path, config, registry)
     }
 
     /// Builds a configuration whose unreadable settings are errors only if no integration could send.
@@ -237,7 +232,8 @@ impl Configuration {
         if is_default && Path::new(DEFAULT_FILE).exists() {
             let _ = writeln!(text, "note: because of the flags, {DEFAULT_FILE} is not used; to use it: {PROGRAM} run");
         }
-        text.push_str("Press Ctrl-C to stop.\n\n");
+        let has_keyboard = Starter::of_process() == Starter::Other || context.screen.is_message_terminal();
+        text.push_str(if has_keyboard { "Press Ctrl-C to stop.\n\n" } else { "\n" });
         context.screen.print(crate::logging::report(tracing::Level::INFO, text));
         Ok((first, reloader))
     }
@@ -293,6 +289,7 @@ pub(crate) async fn build(
     let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
+    let node_agents = plan.agents_source().and_then(ConfiguredSource::agents).map(|(agents, _)| agents.clone());
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
     let mut router = plan
         .into_router()
@@ -300,7 +297,8 @@ pub(crate) async fn build(
         .with_detector(tests.detector())
         .with_steady_issues(is_steady)
         .with_agent_commands()
-        .with_acknowledge_command(format!("{PROGRAM} ack"));
+        .with_invocation(program::invocation())
+        .with_acknowledge_command("tidegate ack");
     if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);
     }
@@ -328,6 +326,7 @@ pub(crate) async fn build(
             windows: Vec::new(),
             handle: Some(router.handle()),
             member: stores.member().cloned(),
+            node_agents,
         })),
         Stores::Memory(..) => None,
     };

@@ -59,9 +59,27 @@ pub(crate) async fn send(dir: &Path, request: &Request) -> Result<Response, Stri
     }
 }
 
+/// Returns true if certainly no agent runs in `dir`.
+#[cfg(unix)]
+pub(crate) async fn is_stopped(dir: &Path) -> bool {
+    use std::io::ErrorKind::{ConnectionRefused, NotFound};
+    connect(dir).await.is_err_and(|error| matches!(error.kind(), ConnectionRefused | NotFound))
+}
+
+#[cfg(not(unix))]
+pub(crate) async fn is_stopped(_: &Path) -> bool {
+    false
+}
+
+#[cfg(unix)]
+async fn connect(dir: &Path) -> std::io::Result<tokio::net::UnixStream> {
+    let _rights = crate::user::borrow_rights(dir).map_err(|failure| std::io::Error::other(failure.to_string()))?;
+    tokio::net::UnixStream::connect(socket(dir)).await
+}
+
 #[cfg(unix)]
 async fn exchange(dir: &Path, request: &Request) -> std::io::Result<Response> {
-    let mut stream = tokio::net::UnixStream::connect(socket(dir)).await?;
+    let mut stream = connect(dir).await?;
     write_line(&mut stream, request).await?;
     Ok(serde_json::from_slice(&read_line(&mut stream).await?)?)
 }

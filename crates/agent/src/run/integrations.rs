@@ -21,6 +21,7 @@ use crate::failure::Failure;
 use crate::run::configuration::ConfigFile;
 use crate::run::private_file;
 use crate::toml::format_value;
+use crate::user;
 
 const FILE: &str = "integrations.toml";
 
@@ -34,6 +35,7 @@ impl Created {
     /// Reads the file in the state folder `dir`.
     pub(crate) fn read(dir: Option<&Path>, registry: &Registry) -> Result<Self, Failure> {
         let file = dir.map(|dir| dir.join(FILE)).unwrap_or_default();
+        let _rights = dir.map(user::borrow_rights).transpose()?;
         let text = read(&file).map_err(Failure::Failed)?;
         Self::parse(&file, &text, registry).map_err(Failure::Config)
     }

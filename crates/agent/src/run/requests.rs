@@ -18,6 +18,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Registry;
+use tidegate::forward::Agents;
 use tidegate::router::routing::Catalog;
 use tidegate::router::{AlertSettings, Handle, Holds, Integration, MuteWindow, StateDir};
 
@@ -63,6 +64,8 @@ pub(crate) struct Tools {
     pub(crate) handle: Option<Handle>,
     /// The running agent as a member of its shard, if it has one.
     pub(crate) member: Option<Arc<Member>>,
+    /// The source `agents` of the running router.
+    pub(crate) node_agents: Option<Agents>,
 }
 
 impl Tools {
@@ -78,6 +81,7 @@ impl Tools {
             windows: Vec::new(),
             handle: Some(handle),
             member: None,
+            node_agents: None,
         }
     }
 

@@ -15,7 +15,7 @@ use tidegate::event::{Event, IssueKey, Resource, Severity, Signal, time};
 use tidegate::router::{Integration, send_test};
 use tidegate::store::{Change, Space, StateStore, StoreError};
 
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::private_file;
 
 /// The file in the state folder with the results of the last tests.
@@ -243,7 +243,11 @@ fn failed(name: &str, error: &str) -> IssueDetails {
         severity: Severity::Error,
         summary: format!("Test message to integration {name} failed"),
         cause: format!("Integration {name} did not accept its scheduled test message: {error}."),
-        remedy: format!("Run `{PROGRAM} test {name}`, and correct the error that it prints.").into(),
+        remedy: format!(
+            "Run `{command}`, and correct the error that it prints.",
+            command = command(&format!("test {name}"))
+        )
+        .into(),
         evidence: Vec::new(),
     }
 }

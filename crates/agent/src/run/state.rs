@@ -7,7 +7,7 @@ use tidegate::router::StateDir;
 use tidegate::store::{StoreError, StoreErrorKind};
 
 use crate::failure::{Failure, chain};
-use crate::program::PROGRAM;
+use crate::program::command;
 
 /// The folders of all logs.
 pub(crate) const LOGS: [&str; 2] = [StateDir::JOURNAL, StateDir::BULK];
@@ -65,7 +65,7 @@ fn make_private(dir: &Path) {
 /// Describes why the stores cannot be opened, with the next step.
 pub(crate) fn failure(dir: &Path, error: &StoreError) -> Failure {
     let advice = match error.kind() {
-        StoreErrorKind::Damaged => &format!("; run `{PROGRAM} repair` to see the damage"),
+        StoreErrorKind::Damaged => &format!("; run `{command}` to see the damage", command = command("repair")),
         StoreErrorKind::InUse => "; stop that process, or use another `state_dir`",
         StoreErrorKind::Full => "; free some space on that volume and start again",
         StoreErrorKind::Denied => "; allow this user to write there, or use another `state_dir`",

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::failure::Failure;
 #[cfg(unix)]
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::reload;
 
 /// Signals within this time are one. `timeout` sends two at once, for example.
@@ -106,7 +106,10 @@ impl Stop {
                 _ = signals.user_1.recv() => "SIGUSR1",
                 _ = signals.user_2.recv() => "SIGUSR2",
             };
-            tracing::warn!("{ignored} is ignored; `{PROGRAM} reload` applies a changed configuration");
+            tracing::warn!(
+                "{ignored} is ignored; `{command}` applies a changed configuration",
+                command = command("reload")
+            );
         }
     }
 

@@ -12,7 +12,7 @@ use tidegate::store::{MemoryLog, MemoryState, Space, StoreErrorKind};
 use tokio::time::Instant;
 
 use crate::failure::Failure;
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::shard::{self, Member, Term};
 use crate::run::state::{self, failure};
 
@@ -91,9 +91,10 @@ impl Stores {
         }
         Ok(format!(
             "warning: {} has the state of a single agent, which was not imported. The shard does not have its mutes, sends \
-             its open issues again, and cannot close their earlier alerts. `{PROGRAM} state import` moves it into an unused \
+             its open issues again, and cannot close their earlier alerts. `{command}` moves it into an unused \
              shard; to discard it, set `state_dir` to a new folder\n",
-            escape(&dir.display().to_string())
+            escape(&dir.display().to_string()),
+            command = command("state import")
         ))
     }
 

@@ -19,7 +19,7 @@ use tidegate::router::{Handle, SECRET_DELAY};
 use tidegate::status::Tls;
 use tokio::time::sleep;
 
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::socket::ServerKind;
 
 /// A valid setting that the environment does not support at present.
@@ -139,8 +139,12 @@ fn details(settings: &[Unusable]) -> Option<IssueDetails> {
         severity: worst.severity(),
         summary: format!("The agent cannot use the setting {}{others}", worst.name()),
         cause: causes.join(" "),
-        remedy: format!("{} If the setting is out of date, change it and run `{PROGRAM} reload`.", worst.remedy())
-            .into(),
+        remedy: format!(
+            "{} If the setting is out of date, change it and run `{command}`.",
+            worst.remedy(),
+            command = command("reload")
+        )
+        .into(),
         evidence: Vec::new(),
     })
 }

@@ -1,11 +1,9 @@
 //! Reads secrets, whose values must not appear in messages, and paths.
 
-use std::path::PathBuf;
-
 use serde::de::Visitor;
 use serde::de::value::MapDeserializer;
 use tidegate_base::setting::SECRET_FORMS;
-use tidegate_base::{Secret, SecretErrorKind, expand_home};
+use tidegate_base::{Secret, SecretErrorKind};
 
 use super::text::{INVALID_NAME, is_variable};
 use super::{ReadError, Reader};
@@ -83,7 +81,7 @@ fn read_external<'a, V: Visitor<'a>>(
         "env" if !is_variable(text) => return Err(invalid(INVALID_NAME.to_owned())),
         "env" => ("env", text.clone(), Secret::from_env(text.as_str())),
         "file" => {
-            let path = path(reader, text).map_err(invalid)?;
+            let path = reader.scope.report.path(text).map_err(invalid)?;
             ("file", path.to_string_lossy().into_owned(), Secret::from_file(path))
         }
         other => {
@@ -125,7 +123,7 @@ fn check(reader: Reader<'_>, secret: &Secret) -> Result<(), String> {
 pub(super) fn read_path<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result<V::Value, ReadError> {
     reader.scope.report.mark_public(&reader.node.span);
     match reader.text()? {
-        Some(text) if !text.is_empty() => match path(reader, &text) {
+        Some(text) if !text.is_empty() => match reader.scope.report.path(&text) {
             Ok(path) => visitor.visit_str(&path.to_string_lossy()),
             Err(problem) => Err(ReadError::new(ConfigErrorKind::InvalidValue, problem)),
         },
@@ -135,8 +133,4 @@ pub(super) fn read_path<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> R
             Err(ReadError::new(ConfigErrorKind::InvalidValue, message))
         }
     }
-}
-
-fn path(reader: Reader<'_>, text: &str) -> Result<PathBuf, String> {
-    Ok(reader.scope.report.document.folder().join(expand_home(text)?))
 }

@@ -18,7 +18,7 @@ use super::rules::Rules;
 use super::series::Series;
 use crate::failure::chain;
 use crate::measure::{Measured, observe_round};
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::report::coverage::describe;
 
 /// The results of one measurement.
@@ -130,7 +130,8 @@ impl Round {
         if plan.agents_source().is_some() {
             return format!(
                 "The coverage below leaves out the data of node agents: the load, memory, disks and logs of their nodes. \
-                 `{PROGRAM} status --all` has the complete coverage.\n{text}"
+                 `{command}` has the complete coverage.\n{text}",
+                command = command("status --all")
             );
         }
         text

@@ -2,6 +2,7 @@
 
 mod address;
 mod changes;
+mod members;
 mod node;
 mod owner;
 mod secrets;
@@ -12,31 +13,35 @@ use std::path::Path;
 
 use tidegate::config::{Config, ConfiguredSource, Plan, Registry};
 use tidegate::detect::internal::shell_word;
-use tidegate::event::Presence;
+use tidegate::event::{Name, Presence};
 use tidegate::http::is_loopback;
 use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::KurrentDb;
 
 use self::address::Address;
 use self::changes::Changes;
+use self::members::Members;
 use self::node::{DIRECTORY, Node};
 use self::owner::Owner;
 use self::secrets::{CERTIFICATE_FILE, KEY_FILE, Shared, TOKEN_FILE};
-use super::list_steps;
+use super::steps;
 use crate::args::InitArgs;
 use crate::failure::Failure;
-use crate::program::PROGRAM;
+use crate::location::Location;
+use crate::program::{PROGRAM, command, set_invocation};
 use crate::run::control;
 use crate::run::requests::{Request, clusters};
+use crate::service;
 
 const BY_HAND: &str = "set up the nodes by hand; see docs/sources/logs-and-disks.md in the repository";
 
 /// Changes nothing if it fails.
 pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> Result<String, Failure> {
     let file = &args.file;
+    set_invocation(Location::Named(file.clone()).invocation());
     let before = read(file, registry)?;
     let address = Address::parse(address, before.node_listener()).map_err(Failure::Usage)?;
-    let mut nodes = find_nodes(&before, select_cluster(&before, args)?).await?;
+    let (mut nodes, former) = find_nodes(&before, select_cluster(&before, args)?).await?;
     let local = skip_unneeded(&mut nodes, &before);
     if nodes.is_empty() {
         return Ok(local + "No node is left to set up, so nothing was changed.\n");
@@ -65,6 +70,7 @@ pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> 
         let _ = writeln!(text, "Wrote {} next to {path}.", created.join(", "));
     }
     let _ = writeln!(text, "Wrote one directory for each node in {DIRECTORY}. They contain the token.");
+    text.push_str("The token lets a node report for every cluster of this agent, so install it only on machines that you trust.\n");
     if addition.is_some() {
         let _ = writeln!(text, "Added the source `agents` to {path}.");
     } else if !created.is_empty() {
@@ -78,26 +84,44 @@ pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> 
             address.host
         );
     }
-    let steps = next_steps(&plan, &path, &address, &nodes, reloaded.is_some());
+    let steps = next_steps(&plan, file, &address, [&nodes, &former], reloaded.is_some());
     Ok(text + &reloaded.unwrap_or_default() + &steps)
 }
 
-fn next_steps(plan: &Plan, path: &str, address: &Address, nodes: &[Node], is_running: bool) -> String {
+fn next_steps(plan: &Plan, file: &Path, address: &Address, [nodes, former]: [&[Node]; 2], is_running: bool) -> String {
     let mut steps = vec![
         "install the tidegate package on each node".to_owned(),
         format!("allow the nodes to connect to TCP port {} of {}", address.port, address.host),
     ];
-    steps.extend((!is_running).then(|| format!("start or restart the agent with {path}")));
+    let path = shell_word(&file.display().to_string());
+    match (is_running, service::is_file(file)) {
+        (true, _) => {}
+        (false, true) => steps.push("sudo systemctl restart tidegate".to_owned()),
+        (false, false) => {
+            steps.push(format!("start or restart the agent with {path}"));
+            let directory = file.parent().unwrap_or(file);
+            let names = plan.files().filter_map(|path| path.strip_prefix(directory).ok());
+            let names = names.filter(|name| name.is_relative() && file.with_file_name(name).is_file());
+            steps.extend(service::is_installed().then(|| steps::copy_to_service(file, names)));
+        }
+    }
     steps.extend(nodes.iter().map(Node::commands));
     let listed = plan.agents_source().map(ConfiguredSource::measured).unwrap_or_default();
     let missing = entries(nodes.iter().filter(|node| !listed.contains(&node.resource())));
-    if !missing.is_empty() {
-        let sudo = if std::env::var_os("SUDO_UID").is_some() { "sudo " } else { "" };
-        steps.push(format!(
-            "add {missing} to `nodes` of the source `agents`, and run: {sudo}{PROGRAM} reload --config {path}"
-        ));
+    let edits = [
+        (!missing.is_empty()).then(|| format!("add {missing} to `nodes` of the source `agents`")),
+        (!former.is_empty()).then(|| {
+            format!(
+                "the cluster no longer has {}; unless it will return, move it from `nodes` to `removed` of the source `agents`",
+                entries(former)
+            )
+        }),
+    ];
+    if edits.iter().any(Option::is_some) {
+        steps.extend(edits.into_iter().flatten());
+        steps.push(command("reload"));
     }
-    list_steps(steps) + "If a listed node sends nothing for five minutes, `not-measured` opens.\n"
+    steps::list(steps) + "If a listed node sends nothing for five minutes, `not-measured` opens.\n"
 }
 
 /// Leaves out the removed nodes, and those that the central agent measures itself. Returns a line for each of the latter.
@@ -122,8 +146,9 @@ fn read(file: &Path, registry: &Registry) -> Result<Plan, Failure> {
     let refuse = |problem: &str| Err(Failure::Failed(format!("{} {problem}", file.display())));
     if file.try_exists().is_ok_and(|exists| !exists) {
         return refuse(&format!(
-            "does not exist; name the central agent's file, as in `sudo {PROGRAM} init /etc/tidegate/tidegate.toml \
-             --node-agents HOST`, or create one with `{PROGRAM} init`"
+            "does not exist; name the central agent's file, as in `sudo {PROGRAM} init {} --node-agents HOST`, or \
+             create one with `{PROGRAM} init`",
+            service::FILE
         ));
     }
     let config = Config::read(file).map_err(Failure::Config)?;
@@ -159,18 +184,24 @@ fn select_cluster<'a>(plan: &'a Plan, args: &InitArgs) -> Result<&'a KurrentDb, 
     })
 }
 
-/// Returns the nodes under the names that the agent uses.
-async fn find_nodes(plan: &Plan, cluster: &KurrentDb) -> Result<Vec<Node>, Failure> {
+/// Returns the present and the former nodes, under the names that the agent uses.
+async fn find_nodes(plan: &Plan, cluster: &KurrentDb) -> Result<(Vec<Node>, Vec<Node>), Failure> {
     let remembering = clusters::with_memory(plan.storage().dir(), cluster).await;
     let state = remembering.as_ref().unwrap_or(cluster).state().await;
     let name = cluster_name(cluster);
     if state.nodes.iter().all(|node| node.presence != Presence::Up) {
         return Err(Failure::Failed(format!(
-            "no node of cluster {} responds, so their names are unknown; `{PROGRAM} check --probe` shows the cause",
-            escape(name)
+            "no node of cluster {} responds, so their names are unknown; `{command}` shows the cause",
+            escape(name),
+            command = command("check --probe")
         )));
     }
-    Node::all(name, state.nodes.iter().map(|node| &*node.name)).map_err(Failure::Failed)
+    let listed = plan.agents_source().map(ConfiguredSource::measured).unwrap_or_default().iter();
+    let listed: Vec<_> =
+        listed.filter(|one| cluster.cluster().covers(one)).filter_map(|one| one.node.clone()).collect();
+    let Members { present, former } = Members::new(&state, &listed);
+    let nodes = |names: Vec<Name>| Node::all(name, names.iter().map(|name| &**name)).map_err(Failure::Failed);
+    Ok((nodes(present)?, nodes(former)?))
 }
 
 fn entries<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {

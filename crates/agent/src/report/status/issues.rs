@@ -10,7 +10,7 @@ use tidegate::router::{Hold, Holds};
 use tidegate::sinks::console::escape;
 
 use super::{TIME, short_episode, title};
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::report::holds;
 
 /// The most issues that are listed without groups.
@@ -38,7 +38,11 @@ pub(crate) fn describe(issues: &[&IssueEvent], open: usize, holds: &Holds, all: 
         let _ = writeln!(text, "  and {} more", omitted.iter().map(Vec::len).sum::<usize>());
     }
     if listed.len() < issues.len() {
-        let _ = writeln!(text, "  To see each issue, add --all, or a filter: {PROGRAM} status WORD LABEL=VALUE");
+        let _ = writeln!(
+            text,
+            "  To see each issue, add --all, or a filter: {command}",
+            command = command("status WORD LABEL=VALUE")
+        );
     }
     text
 }

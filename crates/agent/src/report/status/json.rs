@@ -3,12 +3,14 @@
 //! - `issues` has the console's JSON format, and lists the members of a group instead of the group. `held` is the
 //!   reason if a mute or inhibition suppresses the issue for all integrations, and otherwise `null`.
 //! - `blind_rules` lists the rules that match no data, and `coverage` is the coverage report.
+//! - In `node_agents`, `last_report_at` is `null` before the first report, and `error` while no data is missing.
 //! - The `state` in `sources` is `working`, `unavailable`, `paused` or `ended`.
 //! - The `state` in `integrations` is `working`, `failing`, `paused` or `stopped`.
 //! - `store_error` is `null` while the state directory is writable, and `commit` is `null` if it is unknown.
 
 use serde_json::{Value, json};
 use tidegate::event::{IssueEvent, time};
+use tidegate::forward::NodeReport;
 use tidegate::router::{Holds, IntegrationStatus, Snapshot, SourceStatus};
 
 use crate::program::PROGRAM;
@@ -19,6 +21,7 @@ pub(crate) fn describe(
     issues: &[&IssueEvent],
     holds: &Holds,
     blind_rules: &[(&str, &str)],
+    node_agents: &[NodeReport],
     shard: Option<Value>,
 ) -> serde_json::Result<String> {
     let issues: Vec<Value> = issues.iter().map(|one| issue(one, holds)).collect::<Result<_, _>>()?;
@@ -30,6 +33,7 @@ pub(crate) fn describe(
         "issues": issues,
         "blind_rules": blind_rules,
         "coverage": snapshot.coverage,
+        "node_agents": node_agents.iter().map(node_agent).collect::<Vec<_>>(),
         "sources": sources,
         "integrations": integrations,
         "store_error": snapshot.store_failing,
@@ -48,6 +52,15 @@ fn issue(issue: &IssueEvent, holds: &Holds) -> serde_json::Result<Value> {
         fields.insert("held".to_owned(), holds::for_all(holds, issue).map(holds::describe).into());
     }
     Ok(value)
+}
+
+fn node_agent(report: &NodeReport) -> Value {
+    json!({
+        "cluster": report.node.cluster,
+        "node": report.node.node,
+        "last_report_at": report.at.map(time::format),
+        "error": report.problem,
+    })
 }
 
 fn source(source: &SourceStatus) -> Value {

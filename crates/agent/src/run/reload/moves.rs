@@ -5,7 +5,7 @@ use tidegate::event::IssueEvent;
 use tidegate::router::{Handle, RouterError, is_group};
 use tidegate::sinks::console::escape;
 
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::report::route::labelled;
 use crate::run::requests::selection;
 
@@ -27,7 +27,8 @@ pub(super) async fn acknowledged(handle: &Handle, plan: &Plan) -> Result<String,
         return Ok(String::new());
     }
     Ok(format!(
-        "These issues have moved and stay acknowledged, so they do not escalate:\n{}To change that: {PROGRAM} ack --undo EPISODE\n",
-        selection::list(&lines, String::clone)
+        "These issues have moved and stay acknowledged, so they do not escalate:\n{}To change that: {command}\n",
+        selection::list(&lines, String::clone),
+        command = command("ack --undo EPISODE")
     ))
 }

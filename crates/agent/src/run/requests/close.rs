@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{Event, Name};
+use tidegate::event::Event;
 use tidegate::router::{Integration, Records, close_alert};
-use tidegate::sink::Delivery;
 use tidegate::sinks::console::escape;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::{PROGRAM, command};
 use crate::run::requests::{Tools, stale};
 
 /// The time limit for the alerts of deleted integrations. Nothing is monitored meanwhile.
@@ -39,12 +38,16 @@ pub(crate) struct Request {
 pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<String, String> {
     let alerts = tools.state.records().open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
     let removed = alerts.iter().filter(|(name, _)| !integrations.iter().any(|known| **known == ***name));
-    let warning = |(name, alerts): (&Name, &Vec<Delivery>)| {
-        let advice =
-            format!("to close them, add it again, stop {PROGRAM} and run `{PROGRAM} close --integration {name}`");
-        format!("warning: {name} is not in the file but has open alerts: {}; {advice}\n", alerts.len())
-    };
-    Ok(removed.map(warning).collect())
+    let mut warnings = Vec::new();
+    for (name, alerts) in removed {
+        if tools.state.records().keeps_alerts(name).await {
+            let close = command(&format!("close --integration {name}"));
+            let advice = format!("to close them, add it again, stop {PROGRAM} and run `{close}`");
+            warnings
+                .push(format!("warning: {name} is not in the file but has open alerts: {}; {advice}\n", alerts.len()));
+        }
+    }
+    Ok(warnings.concat())
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {

@@ -10,7 +10,7 @@ use tidegate::router::{DeadLetters, KeptLetter};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::{PROGRAM, command};
 use crate::report::describe_event;
 use crate::run::requests::Tools;
 
@@ -50,8 +50,9 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
                 handle.redeliver(name).await.map_err(|error| chain(&error))?;
             }
             Ok(format!(
-                "Dead letters retried now: {count}. `{PROGRAM} dead list` shows those rejected again, and those that were \
-                 skipped because they are outside of the integration's clusters and routes.\n"
+                "Dead letters retried now: {count}. `{command}` shows those rejected again, and those that were \
+                 skipped because they are outside of the integration's clusters and routes.\n",
+                command = command("dead list")
             ))
         }
         Request::Drop(selection) => {
@@ -128,7 +129,7 @@ fn find<'a>(letters: &'a [KeptLetter], id: &str) -> Result<&'a KeptLetter, Strin
     let mut found = letters.iter().filter(|kept| !id.is_empty() && kept.letter.id.to_string().starts_with(id));
     match (found.next(), found.next()) {
         (Some(letter), None) => Ok(letter),
-        (None, _) => Err(format!("no dead letter {id:?}; `{PROGRAM} dead list` shows all")),
+        (None, _) => Err(format!("no dead letter {id:?}; `{command}` shows all", command = command("dead list"))),
         (Some(_), Some(_)) => Err(format!("several dead letters start with {id:?}; add more characters")),
     }
 }

@@ -18,7 +18,7 @@ use tidegate::sinks::console::escape;
 
 use self::groups::Groups;
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::report::{describe_event, holds, route, status};
 use crate::run::requests::reach::{self, Deliveries};
 use crate::run::requests::{Tools, selection};
@@ -125,7 +125,10 @@ async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, Str
 }
 
 fn no_match(query: &str) -> String {
-    format!("no issue matches {query:?}; use the words of `{PROGRAM} status`, an ID or an episode")
+    format!(
+        "no issue matches {query:?}; use the words of `{command}`, an ID or an episode",
+        command = command("status")
+    )
 }
 
 /// Describes the open issues of a running agent whose store cannot be read.

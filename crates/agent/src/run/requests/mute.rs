@@ -7,7 +7,7 @@ use tidegate::router::{Mute, MuteWindow, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::{PROGRAM, command};
 use crate::run::requests::{Tools, ack, selection};
 
 /// The error of [`Request::AddOpen`] without such issues.
@@ -94,11 +94,13 @@ async fn add(tools: &Tools, mute: Mute, open: Option<&[IssueEvent]>) -> Result<S
     let count = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));
     let note = note(tools, &mute, open).await.map(|note| format!("note: {note}\n"));
+    // Scripts take the ID from the last word.
     Ok(format!(
-        "Muted until {end}: {}\nMatching issues that are open now: {count}\n{}To end the mute: {PROGRAM} mute end {}\n",
+        "Muted until {end}: {}\nMatching issues that are open now: {count}\n{}To end the mute: {command} {}\n",
         escape(&matcher),
         note.unwrap_or_default(),
-        mute.id
+        mute.id,
+        command = command("mute end")
     ))
 }
 
@@ -122,7 +124,7 @@ async fn end(tools: &Tools, id: &str, author: &str) -> Result<String, String> {
     let mut found = mutes.iter().filter(is_meant);
     let mute = match (found.next(), found.next()) {
         (Some(mute), None) => mute,
-        (None, _) => return Err(format!("no mute {id:?}; `{PROGRAM} mute list` shows all")),
+        (None, _) => return Err(format!("no mute {id:?}; `{command}` shows all", command = command("mute list"))),
         (Some(_), Some(_)) => return Err(format!("several mutes start with {id:?}; add more characters")),
     };
     if mute.is_window {

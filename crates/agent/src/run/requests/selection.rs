@@ -9,7 +9,7 @@ use tidegate::router::{Handle, IssueFilter, Snapshot, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::command;
 
 /// The most issues that the output lists.
 const LISTED: usize = 20;
@@ -81,9 +81,10 @@ fn confirm<'a>(mut found: Vec<&'a IssueEvent>, words: &str, all: bool) -> Result
         prefer(&mut found, |issue| issue.key.id() == words || **issue.key.kind() == *words);
     }
     match found.len() {
-        count if count == 0 || filter(words)?.is_empty() => {
-            Err(format!("no open issue matches {words:?}; use the words of `{PROGRAM} status`, an ID or an episode"))
-        }
+        count if count == 0 || filter(words)?.is_empty() => Err(format!(
+            "no open issue matches {words:?}; use the words of `{command}`, an ID or an episode",
+            command = command("status")
+        )),
         count if count > 1 && !all => {
             let choices = list(&found, |issue| format!("  {}  {}", issue.episode, title(issue)));
             Err(format!("{count} open issues match {words:?}; name one of these episodes, or add --all:\n{choices}"))

@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::IssueEvent;
+use tidegate::forward::Agents;
 use tidegate::router::{IssueFilter, is_group};
 
 use crate::failure::chain;
 use crate::program::PROGRAM;
 use crate::report::coverage;
-use crate::report::status::{components, issues, json, mutes, urgency};
+use crate::report::status::{components, issues, json, mutes, node_agents, urgency};
 use crate::run::requests::{Tools, clusters, selection};
 use crate::run::shard;
 
@@ -35,12 +36,13 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let found = selection::with_members(handle, &selection::find(&snapshot.issues, &request.filter)?).await?;
     let mut issues: Vec<&IssueEvent> = found.iter().map(AsRef::as_ref).collect();
     issues.order_by_key(|issue| urgency(issue));
+    let nodes = tools.node_agents.as_ref().map(Agents::reports).unwrap_or_default();
     if request.json {
         let rules = handle.rules().await.map_err(|error| chain(&error))?;
         let blind: Vec<_> =
             rules.iter().filter_map(|(name, rule)| Some((&**name, rule.blind_spot.as_deref()?))).collect();
         let shard = tools.member.as_deref().map(shard::agents_json);
-        return json::describe(&snapshot, &issues, &holds, &blind, shard).map_err(|error| chain(&error));
+        return json::describe(&snapshot, &issues, &holds, &blind, &nodes, shard).map_err(|error| chain(&error));
     }
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
@@ -59,6 +61,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
         + &issues::describe(&issues, open, &holds, request.all)
         + &mutes(&snapshot, now)
         + &coverage
+        + &node_agents::describe(&nodes, now, request.all)
         + &components(&snapshot, store)
         + &version
         + &agents)

@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use super::Member;
 use super::machine::DOWN_LEASES;
 use crate::failure::chain;
-use crate::program::PROGRAM;
+use crate::program::command;
 
 /// The router's folder in the state folder. It exists until the end of the issue is delivered.
 const FOLDER: &str = "outage";
@@ -44,6 +44,7 @@ impl Recipients {
 
     fn into_router(self) -> RouterBuilder {
         let router = Router::builder().with_mute_windows(self.windows).with_steady_issues(false).with_agent_commands();
+        let router = router.with_invocation(crate::program::invocation());
         let router = crate::run::threads::for_sinks().into_iter().fold(router, RouterBuilder::with_sink_runtime);
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         self.integrations.into_iter().fold(router, RouterBuilder::with_integration)
@@ -164,7 +165,7 @@ fn diagnose(name: &str, has_term: bool, error: Option<String>) -> (String, Strin
     match error {
         Some(error) => (
             format!("It cannot use the database: {error}."),
-            format!("Restore the database. Run `{PROGRAM} check --probe` on {name} to test it."),
+            format!("Restore the database. Run `{command}` on {name} to test it.", command = command("check --probe")),
         ),
         None if has_term => (
             "It has taken over, but its router is still starting or does not respond.".to_owned(),

@@ -14,7 +14,7 @@ use tidegate::status::{AgentRole, AgentStatus, Peers};
 use super::member::identity;
 use super::{Member, roster};
 use crate::failure::{Failure, chain};
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::control::Response;
 use crate::run::requests::{Request, Tools};
 
@@ -131,7 +131,10 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
     }
     let has_single_state = |dir: &&Path| dir.join("state.redb").exists() && !roster::is_shard_folder(dir);
     if let Some(dir) = dir.filter(has_single_state).filter(|_| status.epoch == 0) {
-        let advice = format!("to keep its issues and mutes, run `{PROGRAM} state import` before any agent starts");
+        let advice = format!(
+            "to keep its issues and mutes, run `{command}` before any agent starts",
+            command = command("state import")
+        );
         screen.say(format!("warning: {} has the state of a single agent; {advice}\n", dir.display()));
     }
     has_passed

@@ -12,7 +12,7 @@ use tidegate::status::{AgentRole, AgentStatus, Peers};
 use tidegate::store::{StoreError, StoreErrorKind};
 
 use crate::failure::{Failure, chain};
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::run::private_file;
 
 /// The file with the addresses. It also marks the folder as that of a shard.
@@ -83,7 +83,10 @@ pub(super) fn check_phase(status: &ShardStatus) -> Result<(), StoreError> {
     if status.phase == Phase::Ready {
         return Ok(());
     }
-    let problem = format!("the shard was exported, or its import is incomplete; run `{PROGRAM} state import`");
+    let problem = format!(
+        "the shard was exported, or its import is incomplete; run `{command}`",
+        command = command("state import")
+    );
     Err(StoreError::new(StoreErrorKind::Invalid, problem))
 }
 

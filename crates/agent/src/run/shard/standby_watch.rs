@@ -10,7 +10,7 @@ use tidegate::router::STANDBY_MISSING;
 use super::Member;
 use super::contact::SILENT_LEASES;
 use super::machine::ALONE_LEASES;
-use crate::program::PROGRAM;
+use crate::program::command;
 
 /// Opens an issue while the active agent has no standby, or a standby cannot reach it.
 pub(super) struct StandbyWatch {
@@ -52,7 +52,8 @@ impl StandbyWatch {
                  arrive only there are not sent."
             ),
             remedy: format!(
-                "Run `{PROGRAM} check --probe` on {names}. Check the network, `advertise`, `token` and `ca_file`."
+                "Run `{command}` on {names}. Check the network, `advertise`, `token` and `ca_file`.",
+                command = command("check --probe")
             )
             .into(),
             evidence: Vec::new(),
@@ -68,7 +69,11 @@ impl StandbyWatch {
             cause: format!(
                 "No standby has polled the database for {seconds} s. If the active agent {name} fails, no alerts are sent."
             ),
-            remedy: format!("Start another agent of the shard. `{PROGRAM} status` lists the agents.").into(),
+            remedy: format!(
+                "Start another agent of the shard. `{command}` lists the agents.",
+                command = command("status")
+            )
+            .into(),
             evidence: Vec::new(),
         }
     }

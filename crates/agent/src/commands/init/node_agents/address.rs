@@ -1,6 +1,7 @@
 //! The address at which the nodes reach the central agent.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
+use std::time::Duration;
 
 use tidegate::config::NodeListener;
 
@@ -36,6 +37,8 @@ impl Address {
         let ip = match self.host.parse::<IpAddr>() {
             Ok(ip) if ip.is_loopback() => ip,
             Ok(IpAddr::V6(_)) => Ipv6Addr::UNSPECIFIED.into(),
+            // The name may resolve to either family on the nodes.
+            Err(_) if accepts_both_families() => Ipv6Addr::UNSPECIFIED.into(),
             _ => Ipv4Addr::UNSPECIFIED.into(),
         };
         SocketAddr::new(ip, self.port)
@@ -45,6 +48,16 @@ impl Address {
         let Self { host, port } = self;
         if host.contains(':') { format!("https://[{host}]:{port}") } else { format!("https://{host}:{port}") }
     }
+}
+
+/// Returns whether a socket at `[::]` also accepts IPv4 connections on this machine.
+fn accepts_both_families() -> bool {
+    let test = || {
+        let listener = TcpListener::bind((Ipv6Addr::UNSPECIFIED, 0))?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, listener.local_addr()?.port()));
+        TcpStream::connect_timeout(&address, Duration::from_secs(1))
+    };
+    test().is_ok()
 }
 
 /// Returns the host and the port of `HOST[:PORT]`; `None` if it names no machine.
@@ -67,9 +80,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn listener_for_a_name_accepts_each_family_that_one_socket_can() {
+        let address = Address::parse("central.example.net", None).expect("valid").listen();
+        let listener = TcpListener::bind((address.ip(), 0)).expect("a free port");
+        let port = listener.local_addr().expect("bound").port();
+        assert!(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());
+        let is_dual = std::fs::read_to_string("/proc/sys/net/ipv6/bindv6only").is_ok_and(|flag| flag.trim() == "0");
+        assert!(address.is_ipv6() || !is_dual, "{address}");
+    }
+
+    #[test]
     fn accepts_names_and_addresses_with_or_without_a_port() {
         for (text, expected) in [
-            ("Central.example.net.", "https://central.example.net:2116 0.0.0.0:2116"),
             ("10.0.0.5:9000", "https://10.0.0.5:9000 0.0.0.0:9000"),
             ("fd00::5", "https://[fd00::5]:2116 [::]:2116"),
             ("[::1]:9000", "https://[::1]:9000 [::1]:9000"),
@@ -77,6 +99,10 @@ mod tests {
             let address = Address::parse(text, None).expect("valid");
             assert_eq!(format!("{} {}", address.url(), address.listen()), expected);
         }
+        assert_eq!(
+            Address::parse("Central.example.net.", None).expect("valid").url(),
+            "https://central.example.net:2116"
+        );
         for text in ["", "HOST", "0.0.0.0", "a:0", "a:70000", "https://a", "https://a:2116", "a b", "a\"", "-a"] {
             assert!(Address::parse(text, None).is_err(), "{text}");
         }

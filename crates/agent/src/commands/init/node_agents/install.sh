@@ -24,6 +24,12 @@ installed_settings() {
   sed 's/#.*//' "$installed" | tr -d '[:space:]'
 }
 
+# with_logs FILE: prints a configuration, with $logs as its first path.
+with_logs() {
+  LOGS=$logs awk '/^path = / && !paths++ { $0 = "path = \"" ENVIRON["LOGS"] "\"" } { print }' "$1"
+}
+
+# check_machine [LOG_DIRECTORY]
 check_machine() {
   [ "$(id -u)" = 0 ] || fail "Run this script with sudo."
   { command -v tidegate && id tidegate && systemctl cat tidegate; } >/dev/null 2>&1 ||
@@ -34,9 +40,14 @@ check_machine() {
   case $(installed_settings) in
   'state_dir="/var/lib/tidegate"[[source]]type="host"[[integration]]name="console"sink="console"') ;;
   *type=?agents*)
+    logs=LOG_DIRECTORY
+    # A path that the caller has named must be right.
+    if [ $# -gt 0 ] || [ -n "$(newest /var/log/kurrentdb /var/log/eventstore)" ]; then
+      find_logs "$@"
+    fi
     fail "This machine runs the central agent, so it needs no node agent. Add these sources to $installed," \
       "in place of any other host source, and allow the user tidegate to read the logs:" "" \
-      "$(sed -n '/^\[\[integration/q; /^\[\[source/,$p' "$here/tidegate.toml")" "" \
+      "$(with_logs "$here/tidegate.toml" | sed -n '/^\[\[integration/q; /^\[\[source/,$p')" "" \
       "Then delete ${first_line#*agent of } from \`nodes\` of the source \`agents\`, and run: sudo systemctl reload tidegate"
     ;;
   *)
@@ -134,17 +145,38 @@ prepare() {
   [ ! -f "$here/node-token" ] || install -m 0640 -g tidegate "$here/node-token" "$work"
   [ -f "$work/node-token" ] || fail "$here/node-token is missing. Copy this directory from the central machine again."
   install -m 0640 -g tidegate "$here/node-agents.crt" "$work"
-  LOGS=$logs URLS=$(grep '^urls = ' "$here/tidegate.toml") awk '
-    /^path = / && !paths++ { $0 = "path = \"" ENVIRON["LOGS"] "\"" }
+  with_logs "$work/tidegate.toml" | URLS=$(grep '^urls = ' "$here/tidegate.toml") awk '
     /^urls = / && !urls++ { $0 = ENVIRON["URLS"] }
-    { print }' "$work/tidegate.toml" >"$work/new.toml"
+    { print }' >"$work/new.toml"
   install -m 0640 -g tidegate "$work/new.toml" "$work/tidegate.toml"
   chgrp tidegate "$work"
   chmod 0750 "$work"
 }
 
+# Prints the variables of the service, one in each line. A later one replaces an earlier one.
+service_variables() {
+  systemctl show-environment | sed "s/=\$'\(.*\)'\$/=\1/"
+  systemctl show tidegate --property Environment | sed 's/^Environment=//' | xargs -r printf '%s\n'
+  systemctl show tidegate --property EnvironmentFiles | sed 's/^EnvironmentFiles=//; s/ (ignore_errors=.*//' |
+    while IFS= read -r file; do
+      # A file can lack its last line break.
+      [ ! -f "$file" ] || { tr -d '\r' <"$file" && echo; } | sed -E "s/^[[:space:]]+//; s/[[:space:]]+\$//; s/=[\"'](.*)[\"']\$/=\\1/"
+    done
+}
+
+# Replaces the proxy and CA settings of the caller's shell by those of the service.
+use_service_network() {
+  names="https_proxy http_proxy all_proxy no_proxy HTTPS_PROXY HTTP_PROXY ALL_PROXY NO_PROXY SSL_CERT_FILE SSL_CERT_DIR"
+  variables=$(service_variables 2>/dev/null)
+  for name in $names; do
+    unset "$name"
+    value=$(printf '%s\n' "$variables" | sed -n "s/^$name=//p" | tail -n 1)
+    [ -z "$value" ] || export "$name=$value"
+  done
+}
+
 probe() {
-  if report=$(as_service tidegate check --probe --config "$work/tidegate.toml" 2>&1); then
+  if report=$(use_service_network && as_service tidegate check --probe --config "$work/tidegate.toml" 2>&1); then
     # The summary before this line is about the temporary copy.
     printf '%s\n' "${report#*Use --verbose*.?}"
   else
@@ -171,7 +203,7 @@ undo() {
   [ ! -e "$installed" ] || systemctl restart tidegate
 }
 
-check_machine
+check_machine "$@"
 find_logs "$@"
 # The service may be unable to enter the caller's directory, or that in TMPDIR.
 cd /

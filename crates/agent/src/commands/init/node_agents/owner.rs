@@ -4,9 +4,11 @@ use std::fs::{File, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
-use std::process::Command;
 
+use nix::unistd::Group;
 use rustix::process::geteuid;
+
+use crate::service;
 
 #[derive(Clone, Copy)]
 pub(super) struct Owner {
@@ -46,6 +48,5 @@ impl Owner {
 
 /// Returns the ID of the group `tidegate`, which may come from a directory service.
 fn service_group() -> Option<u32> {
-    let entry = Command::new("getent").args(["group", "tidegate"]).output().ok()?.stdout;
-    String::from_utf8_lossy(&entry).split(':').nth(2)?.parse().ok()
+    Some(Group::from_name(service::USER).ok()??.gid.as_raw())
 }

@@ -10,7 +10,7 @@ use tidegate::router::{Attempt, Stage};
 use tidegate::sinks::console::escape;
 
 use super::{Episode, attempts};
-use crate::program::PROGRAM;
+use crate::program::command;
 use crate::report::status;
 use crate::run::requests::{Tools, reach};
 
@@ -44,7 +44,11 @@ pub(super) fn describe(tools: &Tools, episodes: &[&Episode<'_>], problems: &BTre
         let _ = writeln!(text, "Deliveries to {}{problem}:", escape(name));
         write_counts(&mut text, episodes.iter().map(|episode| result(episode, name)));
     }
-    let _ = writeln!(text, "For the history of one, run `{PROGRAM} explain EPISODE`; for that of all, add --all.");
+    let _ = writeln!(
+        text,
+        "For the history of one, run `{command}`; for that of all, add --all.",
+        command = command("explain EPISODE")
+    );
     text
 }
 

@@ -1,0 +1,198 @@
+//! Lets root work in a state directory with the rights of the directory's owner.
+//!
+//! The owner can put links there that lead root to any file. Files that root creates there would also stop the agent.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use self::system::{Account, Rights};
+use crate::failure::Failure;
+use crate::run::changes::LAST_START;
+
+static HAS_LEFT_ROOT: AtomicBool = AtomicBool::new(false);
+
+/// A user whose rights root can take.
+pub(crate) struct Owner(Account);
+
+impl Owner {
+    /// Returns the owner of a state directory; `None` if this process keeps its rights there.
+    pub(crate) fn of(dir: &Path) -> Option<Self> {
+        // A container can run as root with a volume of another user, who then cannot open the files.
+        let is_agent_root = || system::is_file_of_root(&dir.join(LAST_START));
+        Account::of_directory(dir).filter(|_| !is_agent_root()).map(Self)
+    }
+
+    /// Returns the user of the service with this state directory; `None` unless root runs this process, and the service is
+    /// not root.
+    pub(crate) fn of_service(dir: Option<&Path>) -> Option<Self> {
+        match dir.filter(|dir| dir.exists()) {
+            Some(dir) => Self::of(dir),
+            None => Account::named(crate::service::USER).map(Self),
+        }
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.0.name
+    }
+
+    /// Takes the user's rights until the result is dropped.
+    pub(crate) fn borrow_rights(&self) -> Result<Rights, Failure> {
+        self.0.borrow_rights().map_err(|error| self.failure(&error))
+    }
+
+    /// Becomes the user for the rest of the process. Returns false if root may not change its user.
+    pub(crate) fn switch(&self) -> Result<bool, Failure> {
+        let has_switched = self.0.switch().map_err(|error| self.failure(&error))?;
+        HAS_LEFT_ROOT.fetch_or(has_switched, Ordering::Relaxed);
+        Ok(has_switched)
+    }
+
+    fn failure(&self, error: &std::io::Error) -> Failure {
+        Failure::Failed(format!("cannot switch to the user {}, who owns the state directory: {error}", self.name()))
+    }
+}
+
+/// Takes the rights of the owner of `dir` until the result is dropped.
+pub(crate) fn borrow_rights(dir: &Path) -> Result<Option<Rights>, Failure> {
+    Owner::of(dir).map(|owner| owner.borrow_rights()).transpose()
+}
+
+/// Becomes the owner of `dir` for the rest of the process. Returns a path by which that user reaches `dir`.
+pub(crate) fn enter(dir: &Path) -> Result<PathBuf, Failure> {
+    let Some(owner) = Owner::of(dir) else { return Ok(dir.to_owned()) };
+    let is_reachable = owner.borrow_rights().map(|_rights| dir.exists())?;
+    // A backup in root's home directory, for example.
+    let is_entered = !is_reachable && std::env::set_current_dir(dir).is_ok();
+    owner.switch()?;
+    Ok(if is_entered { ".".into() } else { dir.to_owned() })
+}
+
+/// Returns whether `sudo` would give this command more rights.
+pub(crate) fn lacks_root() -> bool {
+    cfg!(unix) && !system::is_root() && !HAS_LEFT_ROOT.load(Ordering::Relaxed)
+}
+
+#[cfg(target_os = "linux")]
+mod system {
+    use std::ffi::CString;
+    use std::io;
+    use std::os::unix::fs::MetadataExt as _;
+    use std::path::Path;
+
+    use nix::unistd::{Gid, Uid, User, getegid, getgrouplist, getgroups, setegid, seteuid, setgid, setgroups, setuid};
+
+    /// A user other than root. It exists only in a process of root.
+    pub(super) struct Account {
+        pub(super) name: String,
+        user: Uid,
+        group: Gid,
+        groups: Vec<Gid>,
+    }
+
+    /// Restores the rights of root when it is dropped.
+    pub(crate) struct Rights(Option<(Gid, Vec<Gid>)>);
+
+    pub(super) fn is_root() -> bool {
+        Uid::effective().is_root()
+    }
+
+    pub(super) fn is_file_of_root(path: &Path) -> bool {
+        path.symlink_metadata().is_ok_and(|file| file.is_file() && file.uid() == 0)
+    }
+
+    impl Account {
+        pub(super) fn of_directory(dir: &Path) -> Option<Self> {
+            // A link to a directory of root counts as that of the link's owner.
+            let found = [dir.metadata(), dir.symlink_metadata()].into_iter().flatten().find(|found| found.uid() != 0);
+            let user = Uid::from_raw(found.filter(|_| is_root())?.uid());
+            let group = Gid::from_raw(user.as_raw());
+            let unnamed = || Self { name: user.to_string(), user, group, groups: vec![group] };
+            Some(User::from_uid(user).ok().flatten().map_or_else(unnamed, Self::new))
+        }
+
+        pub(super) fn named(name: &str) -> Option<Self> {
+            User::from_name(name).ok()?.filter(|user| is_root() && !user.uid.is_root()).map(Self::new)
+        }
+
+        fn new(User { name, uid, gid, .. }: User) -> Self {
+            let groups = CString::new(name.clone()).ok().and_then(|name| getgrouplist(&name, gid).ok());
+            Self { name, user: uid, group: gid, groups: groups.unwrap_or_else(|| vec![gid]) }
+        }
+
+        pub(super) fn borrow_rights(&self) -> io::Result<Rights> {
+            let before = (getegid(), getgroups()?);
+            if !self.take_groups() {
+                return Ok(Rights(None));
+            }
+            let rights = Rights(Some(before));
+            setegid(self.group)?;
+            seteuid(self.user)?;
+            Ok(rights)
+        }
+
+        pub(super) fn switch(&self) -> io::Result<bool> {
+            if !self.take_groups() {
+                return Ok(false);
+            }
+            setgid(self.group)?;
+            setuid(self.user)?;
+            Ok(true)
+        }
+
+        /// Returns false if root may not change its user, as in a container without capabilities.
+        fn take_groups(&self) -> bool {
+            setgroups(&self.groups).is_ok()
+        }
+    }
+
+    impl Drop for Rights {
+        fn drop(&mut self) {
+            let Some((group, groups)) = &self.0 else { return };
+            if let Err(error) =
+                seteuid(Uid::from_raw(0)).and_then(|()| setegid(*group)).and_then(|()| setgroups(groups))
+            {
+                tracing::warn!(%error, "cannot take the rights of root again");
+            }
+        }
+    }
+}
+
+/// The service exists only on Linux.
+#[cfg(not(target_os = "linux"))]
+#[allow(clippy::unnecessary_wraps, clippy::unused_self, reason = "the signatures are those for Linux")]
+mod system {
+    use std::io;
+    use std::path::Path;
+
+    pub(super) struct Account {
+        pub(super) name: String,
+    }
+
+    pub(crate) struct Rights;
+
+    pub(super) fn is_root() -> bool {
+        false
+    }
+
+    pub(super) fn is_file_of_root(_: &Path) -> bool {
+        false
+    }
+
+    impl Account {
+        pub(super) fn of_directory(_: &Path) -> Option<Self> {
+            None
+        }
+
+        pub(super) fn named(_: &str) -> Option<Self> {
+            None
+        }
+
+        pub(super) fn borrow_rights(&self) -> io::Result<Rights> {
+            Ok(Rights)
+        }
+
+        pub(super) fn switch(&self) -> io::Result<bool> {
+            Ok(false)
+        }
+    }
+}
