@@ -39,10 +39,9 @@ fn membership(state: &ClusterState, name: &Name) -> Membership {
     match state.nodes.iter().find(|node| node.name == *name) {
         Some(node) if node.is_alive() || node.is_read_only => Membership::Present,
         Some(_) if is_complete(state.voters().filter(|other| other.is_alive()).count()) => Membership::Former,
-        Some(_) => Membership::Present,
         None if host(name) == &**name => Membership::None,
         None if is_complete(state.voters().count()) => Membership::Former,
-        None => Membership::Present,
+        Some(_) | None => Membership::Present,
     }
 }
 
