@@ -89,10 +89,10 @@ mod leak;
 mod ledger;
 mod list;
 mod log;
+mod machine;
 mod not_measured;
 mod pair;
 mod pod;
-mod ratio;
 mod remedy;
 mod replication;
 mod resources;
@@ -130,7 +130,7 @@ pub use log::{
     StorageErrorsBuilder,
 };
 #[doc(hidden)]
-pub use ratio::Ratios;
+pub use machine::Ratios;
 pub use replication::{ReplicationLag, ReplicationLagBuilder};
 pub use skipped::SubscriptionSkipped;
 pub use stalled::{Stalled, StalledBuilder};

@@ -6,9 +6,9 @@ use tidegate_event::figure::{bytes, number};
 use crate::clock::to_ms;
 use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, percent};
 use crate::kinds::metrics::INODE_USAGE;
-use crate::kinds::payloads::ServerMemory;
 use crate::list;
 use crate::log::StateSize;
+use crate::machine::ServerMemory;
 use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{

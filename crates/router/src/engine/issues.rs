@@ -6,13 +6,13 @@ mod blind_spots;
 mod catalog;
 mod coverage;
 mod detectors;
-mod fallback;
 mod labels;
 mod orphans;
 mod progress;
 mod readers;
 mod refusal_issue;
 mod retirement;
+mod server_figures;
 mod shard;
 
 use std::borrow::Cow;
@@ -26,7 +26,7 @@ use tidegate_base::Clock;
 use tidegate_delivery::{
     Notifications, Record, RouterError, SavedEvents, is_group, record_downtime, store_error as failed,
 };
-use tidegate_detect::internal::{CoverageTracker, Deployment, writer};
+use tidegate_detect::internal::{CoverageTracker, Deployment, Fallback, writer};
 use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
@@ -45,7 +45,6 @@ pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
 use self::detectors::{Detectors, Panic};
-use self::fallback::Fallback;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
 use self::readers::Provenance;

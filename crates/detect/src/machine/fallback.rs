@@ -10,15 +10,13 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
-use tidegate_detect::Ledger;
-use tidegate_detect::internal::{Cadence, ServerFigures, ServerMemory};
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource, Sample, Signal};
 
 use self::memory::Memory;
 use self::volumes::Volumes;
-use super::Issues;
-use super::readers::Provenance;
-use crate::engine::effects::Effects;
+use super::{ServerFigures, ServerMemory};
+use crate::Ledger;
+use crate::cadence::Cadence;
 
 /// The shortest time for which a measurement is current: three default intervals of the host source.
 const CURRENT: TimeDelta = TimeDelta::seconds(30);
@@ -27,13 +25,25 @@ const FORGET_AFTER: TimeDelta = TimeDelta::hours(1);
 const CORES: &str = "system.cpu.physical.count";
 
 /// The nodes that have both a host source and the figures of their server.
-pub(super) struct Fallback {
+#[derive(Debug)]
+pub struct Fallback {
     nodes: HashMap<Resource, Node>,
     /// The configured interval of each node's host source.
     host_intervals: HashMap<Resource, Duration>,
 }
 
-#[derive(Default)]
+/// The result of one response of a server.
+#[derive(Debug)]
+pub struct Selected {
+    /// The samples and gaps for the detectors.
+    pub signals: Vec<Signal>,
+    /// The issues that nothing will measure again, each with the cause of its close.
+    pub ended: Vec<(IssueEvent, &'static str)>,
+    /// The names of the node's database volumes.
+    pub database_volumes: Vec<Name>,
+}
+
+#[derive(Debug, Default)]
 struct Node {
     /// The time of the first figures, until the host source has sent its first sample.
     waiting_since: Option<DateTime<Utc>>,
@@ -48,7 +58,7 @@ struct Node {
 }
 
 /// The arrival times of a measurement.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Freshness {
     at: Option<DateTime<Utc>>,
     cadence: Cadence,
@@ -70,36 +80,9 @@ struct Selection<'a> {
     ended: Vec<(IssueEvent, &'static str)>,
 }
 
-impl Issues {
-    /// Shows the detectors those figures of a server that no host source measures.
-    pub(super) fn take_server_figures(&mut self, carrier: &Sample, figures: &ServerFigures, effects: &mut Effects) {
-        let now = self.clock.now();
-        let mut selection = Selection {
-            carrier,
-            ledger: &self.ledger,
-            now,
-            first_timeout: self.fallback.first_timeout(&carrier.resource),
-            is_waiting: false,
-            has_host: false,
-            signals: Vec::new(),
-            ended: Vec::new(),
-        };
-        let volumes = self.fallback.select(figures, &mut selection);
-        let Selection { signals, ended, .. } = selection;
-        self.readings.set_database_volumes(&carrier.resource, volumes);
-        self.coverage.set_server_samples(&carrier.resource, &signals);
-        for signal in signals {
-            self.observe_from(Provenance { is_fallback: true, is_derived: false }, &signal, &mut Vec::new(), effects);
-        }
-        for (issue, cause) in ended {
-            self.forget_issues(std::slice::from_ref(&issue));
-            effects.events.extend(self.ledger.close(&issue.key, cause, now));
-        }
-    }
-}
-
 impl Fallback {
-    pub(super) fn new(host_intervals: Vec<(Resource, Duration)>) -> Self {
+    /// Creates a fallback with the configured interval of each node's host source.
+    pub fn new(host_intervals: Vec<(Resource, Duration)>) -> Self {
         Self { nodes: HashMap::default(), host_intervals: host_intervals.into_iter().collect() }
     }
 
@@ -110,7 +93,7 @@ impl Fallback {
     }
 
     /// Records a sample of a host source.
-    pub(super) fn observe(&mut self, sample: &Sample, now: impl FnOnce() -> DateTime<Utc>) {
+    pub fn observe(&mut self, sample: &Sample, now: impl FnOnce() -> DateTime<Utc>) {
         if self.nodes.is_empty() || !sample.name.starts_with("system.") {
             return;
         }
@@ -127,21 +110,45 @@ impl Fallback {
     }
 
     /// Returns whether the server measures the volume of a gap. Each gap would restart the time above the threshold.
-    pub(super) fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
+    pub fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
         let node = self.nodes.get(&gap.without_part()).filter(|node| node.figures.is_current(now, CURRENT));
         node.zip(gap.part.as_ref()).is_some_and(|(node, part)| node.volumes.is_selected(part))
     }
 
-    pub(super) fn remove(&mut self, resource: &Resource) {
+    /// Forgets the nodes of a retired resource.
+    pub fn remove(&mut self, resource: &Resource) {
         self.nodes.retain(|node, _| !resource.covers(node));
     }
 
-    pub(super) fn expire(&mut self, now: DateTime<Utc>) {
+    /// Forgets the nodes whose server has sent no figures for an hour.
+    pub fn expire(&mut self, now: DateTime<Utc>) {
         self.nodes.retain(|_, node| node.figures.at.is_some_and(|at| now - at <= FORGET_AFTER));
     }
 
+    /// Selects those figures of a server that no host source measures. `carrier` is the sample with the figures.
+    pub fn select(
+        &mut self,
+        carrier: &Sample,
+        figures: &ServerFigures,
+        ledger: &Ledger,
+        now: DateTime<Utc>,
+    ) -> Selected {
+        let mut selection = Selection {
+            carrier,
+            ledger,
+            now,
+            first_timeout: self.first_timeout(&carrier.resource),
+            is_waiting: false,
+            has_host: false,
+            signals: Vec::new(),
+            ended: Vec::new(),
+        };
+        let database_volumes = self.select_figures(figures, &mut selection);
+        Selected { signals: selection.signals, ended: selection.ended, database_volumes }
+    }
+
     /// Selects the figures to use. Returns the names of the database volumes.
-    fn select(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
+    fn select_figures(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
         let (resource, now) = (&selection.carrier.resource, selection.now);
         if !figures.is_fallback {
             self.nodes.remove(resource);

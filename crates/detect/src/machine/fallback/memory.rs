@@ -1,9 +1,9 @@
 //! Selects the memory figures of a server that the host source does not measure.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{ServerMemory, Usage};
 
 use super::{Freshness, Selection, evidence};
+use crate::machine::{ServerMemory, Usage};
 
 const KIND: &str = "memory-usage";
 pub(super) const TOTAL: &str = "system.memory.total";
@@ -20,7 +20,7 @@ const NOMINAL_HEAP: std::ops::Range<f64> = 0.595..0.65;
 const PAGE: f64 = 4096.0;
 
 /// The memory as the host source measures it.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct Memory {
     pub(super) total: Option<f64>,
     pub(super) used: Freshness,

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::DiskFullSoon;
-use tidegate_detect::internal::{INODE_USAGE, Usage};
 use tidegate_event::internal::Part;
 use tidegate_event::{IssueEvent, Name, Sample, Signal};
 
 use super::{FORGET_AFTER, Freshness, Selection, evidence};
+use crate::DiskFullSoon;
+use crate::kinds::metrics::INODE_USAGE;
+use crate::machine::Usage;
 
 pub(super) const SIZE: &str = "system.filesystem.size";
 pub(super) const USED: &str = "system.filesystem.used";
@@ -20,7 +21,7 @@ const MAX_DISTANCE: f64 = 0.05;
 /// The host source's size of a volume, as a share of the server's. Only the server counts the reserved blocks.
 const SAME_SIZE: std::ops::RangeInclusive<f64> = 0.8..=1.01;
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct Volumes {
     /// By the host source's path.
     host: BTreeMap<Name, HostVolume>,
@@ -28,7 +29,7 @@ pub(super) struct Volumes {
     server: BTreeMap<Name, ServerVolume>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct HostVolume {
     usage: Usage,
     freshness: Freshness,
@@ -36,7 +37,7 @@ struct HostVolume {
     is_new: bool,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct ServerVolume {
     /// The part of its issues.
     name: Name,
