@@ -118,7 +118,7 @@ pub use registration::{Credential, Metadata};
 pub use send::send;
 #[doc(hidden)]
 pub use setup::SecretQuestion;
-pub use setup::Setup;
+pub use setup::{Setup, SinkRole};
 pub use sink::Sink;
 
 // A sink needs no other dependency.

@@ -11,6 +11,21 @@ pub struct Setup {
     pub secret: Option<SecretQuestion>,
     #[doc(hidden)]
     pub is_secret_shared: bool,
+    #[doc(hidden)]
+    pub role: SinkRole,
+}
+
+/// How the alerts of a sink reach people. `tidegate init` chooses the routes by it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SinkRole {
+    /// People read its messages, as in a chat or by email. It receives all alerts at once.
+    Chat,
+    /// It pages the person on call. Next to a chat, it receives only critical alerts at once.
+    Pager,
+    /// It may only store alerts, so no pager waits for it.
+    #[default]
+    Other,
 }
 
 /// The question for the secret of a sink.
@@ -33,6 +48,7 @@ impl Setup {
             is_destination_private: false,
             secret: None,
             is_secret_shared: false,
+            role: SinkRole::Other,
         }
     }
 
@@ -68,6 +84,12 @@ impl Setup {
     /// Declares that all integrations with this sink use the same secret, such as the token of a bot.
     pub fn with_shared_secret(mut self) -> Self {
         self.is_secret_shared = true;
+        self
+    }
+
+    /// Declares how the alerts reach people. Default: [`SinkRole::Other`].
+    pub fn with_role(mut self, role: SinkRole) -> Self {
+        self.role = role;
         self
     }
 

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError};
 use tidegate_chat::{ChatBuilder, ChatSink};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::Discord;
 
@@ -41,7 +41,11 @@ impl DiscordConfig {
 /// Returns the registration of `sink = "discord"`.
 pub fn registration() -> Registration<DiscordConfig> {
     let sample = "https://discord.com/api/webhooks/{number}/token";
-    let setup = Setup::new("webhook_url = {secret}").with_secret("URL of the Discord webhook", "url", sample);
+    let setup = Setup::new("webhook_url = {secret}").with_role(SinkRole::Chat).with_secret(
+        "URL of the Discord webhook",
+        "url",
+        sample,
+    );
     let is_webhook = |url: &str| url.starts_with("https://discord.com/api/");
     Registration::new("discord", DiscordConfig::build_sink)
         .with_credential("webhook_url", "the URL of a Discord webhook", is_webhook)

@@ -14,7 +14,7 @@ use tidegate_base::setting::{self, PathConfig, SettingError, SettingErrorKind};
 use tidegate_http::internal::{CertificateHints, Resolver};
 use tidegate_http::tls::{self, Tls};
 use tidegate_http::{HttpTransport, is_loopback};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::compose::Composer;
 use crate::login::{Credential, Login};
@@ -208,6 +208,7 @@ impl EmailConfig {
 pub fn registration() -> Registration<EmailConfig> {
     let question = "SMTP server, sender and recipients, such as smtp.example.com,alerts@example.com,ops@example.com";
     let setup = Setup::new("host = {1}\nusername = {2}\npassword = {secret}\nfrom = {2}\nto = [{3}]")
+        .with_role(SinkRole::Chat)
         .with_destination(question)
         .with_destination_parts(3)
         .with_secret("Password of the sender", "password", "password-{number}");

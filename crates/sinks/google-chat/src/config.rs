@@ -4,7 +4,7 @@ use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError};
 use tidegate_chat::{ChatBuilder, ChatSink};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::GoogleChat;
 
@@ -43,7 +43,11 @@ impl GoogleChatConfig {
 /// Returns the registration of `sink = "google-chat"`.
 pub fn registration() -> Registration<GoogleChatConfig> {
     let sample = "https://chat.googleapis.com/v1/spaces/{number}/messages?key=key&token=token";
-    let setup = Setup::new("webhook_url = {secret}").with_secret("URL of the Google Chat webhook", "url", sample);
+    let setup = Setup::new("webhook_url = {secret}").with_role(SinkRole::Chat).with_secret(
+        "URL of the Google Chat webhook",
+        "url",
+        sample,
+    );
     let is_webhook = |url: &str| url.starts_with("https://chat.googleapis.com/");
     Registration::new("google-chat", GoogleChatConfig::build_sink)
         .with_credential("webhook_url", "the URL of a Google Chat webhook", is_webhook)

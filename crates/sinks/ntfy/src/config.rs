@@ -4,7 +4,7 @@ use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_chat::{ChatBuilder, ChatSink};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::Ntfy;
 
@@ -52,6 +52,7 @@ impl NtfyConfig {
 /// Returns the registration of `sink = "ntfy"`.
 pub fn registration() -> Registration<NtfyConfig> {
     let setup = Setup::new("topic = {destination}")
+        .with_role(SinkRole::Chat)
         .with_destination("Topic on ntfy.sh; anyone who guesses it can read the alerts")
         .with_private_destination();
     Registration::new("ntfy", NtfyConfig::build_sink)

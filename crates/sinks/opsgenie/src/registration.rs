@@ -1,4 +1,4 @@
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::{OpsgenieConfig, fields};
 
@@ -10,7 +10,8 @@ region = "us"                       # "eu" if you log in at app.eu.opsgenie.com
 /// Returns the registration of `sink = "opsgenie"`.
 pub fn registration() -> Registration<OpsgenieConfig> {
     let sample = "00000000-0000-0000-0000-{number}";
-    let setup = Setup::new(KEYS).with_secret("API key of the Opsgenie integration", "key", sample);
+    let setup =
+        Setup::new(KEYS).with_role(SinkRole::Pager).with_secret("API key of the Opsgenie integration", "key", sample);
     let registration = Registration::new("opsgenie", OpsgenieConfig::build_sink)
         .with_alias("opsGenie") // the name in Kurrent Cloud
         .with_credential("api_key", "an API key of Opsgenie or Jira, which is a UUID", is_uuid)

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::config::RestConfig;
 use crate::{Link, PagerDutyConfig, PagerDutySink, Region, fields};
@@ -52,7 +52,11 @@ pub fn registration_with_listener() -> Registration<impl DeserializeOwned + 'sta
 
 fn register<C: 'static>(build: fn(C) -> Result<PagerDutySink, SettingError>) -> Registration<C> {
     let sample = "00000000000000000000{number}";
-    let setup = Setup::new(KEYS).with_secret("Integration key of the PagerDuty service", "key", sample);
+    let setup = Setup::new(KEYS).with_role(SinkRole::Pager).with_secret(
+        "Integration key of the PagerDuty service",
+        "key",
+        sample,
+    );
     let registration = Registration::new("pagerduty", build)
         .with_alias("pagerDuty") // the name in Kurrent Cloud
         .with_credential("routing_key", "an integration key of PagerDuty, which has 32 letters and digits", is_key)

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::button_settings::ButtonSettings;
 use crate::{SlackConfig, SlackSink, Updates, channel, mention};
@@ -13,6 +13,7 @@ use crate::{SlackConfig, SlackSink, Updates, channel, mention};
 /// `app_token` and `allowed_users`.
 pub fn registration() -> Registration<impl DeserializeOwned> {
     let setup = Setup::new("channel_id = {destination}\ntoken = {secret}")
+        .with_role(SinkRole::Chat)
         .with_destination("ID of the Slack channel, such as C0123456789")
         .with_secret("Bot token of the Slack app", "token", "xoxb-1")
         .with_shared_secret();

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError};
 use tidegate_chat::{ChatBuilder, ChatSink};
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::Teams;
 
@@ -44,7 +44,11 @@ impl TeamsConfig {
 /// Returns the registration of `sink = "teams"`.
 pub fn registration() -> Registration<TeamsConfig> {
     let sample = "https://teams.example/workflows/{number}/triggers/manual/paths/invoke?sig=signature";
-    let setup = Setup::new("webhook_url = {secret}").with_secret("URL of the Teams workflow", "url", sample);
+    let setup = Setup::new("webhook_url = {secret}").with_role(SinkRole::Chat).with_secret(
+        "URL of the Teams workflow",
+        "url",
+        sample,
+    );
     // Microsoft has changed the host before.
     let is_workflow = |url: &str| url.starts_with("https://") && url.contains("/triggers/manual/paths/invoke");
     Registration::new("teams", TeamsConfig::build_sink)

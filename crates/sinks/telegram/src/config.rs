@@ -8,7 +8,7 @@ use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_chat::{ChatBuilder, ChatSink};
 use tidegate_http::HttpTransport;
-use tidegate_sink::{Registration, Setup};
+use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::Telegram;
 use crate::listener::Poller;
@@ -101,6 +101,7 @@ impl TelegramConfig {
 /// Returns the registration of `sink = "telegram"`.
 pub fn registration() -> Registration<TelegramConfig> {
     let setup = Setup::new("chat_id = {destination}\ntoken = {secret}")
+        .with_role(SinkRole::Chat)
         .with_destination("ID of the Telegram chat, such as -1001234567890")
         .with_secret("Token of the Telegram bot", "token", "123456789:AAEabcdefghijklmnopqrstuvwxyz012345")
         .with_shared_secret();

@@ -49,20 +49,12 @@ impl Integration {
     fn jira(registry: &Registry) -> Option<Self> {
         let question = "API key of the Jira Service Management integration";
         let setup = Setup::new(JIRA_KEYS).with_secret(question, "key", "00000000-0000-0000-0000-{number}");
-        Some(Self { service: JIRA_NAMES[0].to_owned(), setup, ..Self::find(JIRA_SINK, registry)? })
+        let opsgenie = Self::find(JIRA_SINK, registry)?;
+        Some(Self { service: JIRA_NAMES[0].to_owned(), setup: setup.with_role(opsgenie.setup.role), ..opsgenie })
     }
 
     pub(super) fn is_slack(&self) -> bool {
         self.sink == "slack"
-    }
-
-    pub(super) fn is_pager(&self) -> bool {
-        matches!(self.sink.as_str(), "pagerduty" | "opsgenie")
-    }
-
-    /// Returns whether people read its messages. A custom sink may only archive them.
-    pub(super) fn is_chat(&self) -> bool {
-        matches!(self.sink.as_str(), "slack" | "discord" | "teams" | "google-chat" | "telegram" | "ntfy" | "email")
     }
 
     /// Parses a value of `--integration`.

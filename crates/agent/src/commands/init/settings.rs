@@ -8,6 +8,7 @@ use std::time::Duration;
 use tidegate::base::Secret;
 use tidegate::config::{Config, ConfigError, Plan, Registry};
 use tidegate::event::{ClusterState, Presence};
+use tidegate::sink::SinkRole;
 use tokio::time::timeout;
 
 use super::integration::Integration;
@@ -204,8 +205,8 @@ impl Settings {
         if !integration.has_reminders {
             return String::new();
         }
-        let has_chat = self.integrations.iter().any(Integration::is_chat);
-        let last = if integration.is_pager() && has_chat { ESCALATION_ROUTE } else { DEFAULT_ROUTE };
+        let has_chat = self.integrations.iter().any(|one| one.setup.role == SinkRole::Chat);
+        let last = if integration.setup.role == SinkRole::Pager && has_chat { ESCALATION_ROUTE } else { DEFAULT_ROUTE };
         [CRITICAL_ROUTE, last].concat()
     }
 
