@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tidegate_event::figure::{bytes, number};
+use tidegate_event::internal::system;
 use tidegate_event::{Event, Sample, Signal};
 use tidegate_source::SourceError;
 use tidegate_source_host::{Basis, Host, HostErrorKind};
@@ -67,17 +68,17 @@ async fn details(host: Host) -> Result<String, SourceError> {
 
 fn describe(sample: &Sample, basis: Basis) -> Option<String> {
     Some(match (&*sample.name, &sample.resource.part, basis.machine_memory) {
-        ("system.cpu.physical.count", ..) => {
+        (system::CORES, ..) => {
             let logical = if basis.logical_cores { "logical " } else { "" };
             let noun = if sample.value() > 1.0 { "cores" } else { "core" };
             format!("{} {logical}{noun}", number(sample.value()))
         }
-        ("system.memory.total", _, None) => format!("{} of memory", bytes(sample.value())),
-        ("system.memory.total", _, Some(machine)) => {
+        (system::MEMORY_TOTAL, _, None) => format!("{} of memory", bytes(sample.value())),
+        (system::MEMORY_TOTAL, _, Some(machine)) => {
             let (limit, machine) = (bytes(sample.value()), bytes(machine as f64));
             format!("{limit} of memory (control group limit; the machine has {machine})")
         }
-        ("system.filesystem.size", Some(volume), _) => format!("{volume} with {}", bytes(sample.value())),
+        (system::VOLUME_SIZE, Some(volume), _) => format!("{volume} with {}", bytes(sample.value())),
         _ => return None,
     })
 }

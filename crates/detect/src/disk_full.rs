@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::system;
 use tidegate_event::{Event, IssueEvent, Sample, Signal};
 
 use crate::figure::duration;
@@ -18,9 +19,6 @@ mod trend;
 mod volume;
 
 pub use builder::DiskFullSoonBuilder;
-
-const USED: &str = "system.filesystem.used";
-const SIZE: &str = "system.filesystem.size";
 
 /// The `disk-full-soon` detector: predicts when a volume will be full.
 ///
@@ -67,8 +65,8 @@ impl DiskFullSoon {
 
     #[inline]
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        let is_used = *sample.name == *USED;
-        if !is_used && *sample.name != *SIZE {
+        let is_used = *sample.name == *system::VOLUME_USED;
+        if !is_used && *sample.name != *system::VOLUME_SIZE {
             self.settings.common.remedy.observe(sample);
             return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
@@ -104,7 +102,7 @@ impl Detector for DiskFullSoon {
     }
 
     fn inputs(&self) -> Inputs {
-        let metrics = [USED, SIZE].into_iter().chain(crate::list::VOLUMES.metrics());
+        let metrics = [system::VOLUME_USED, system::VOLUME_SIZE].into_iter().chain(crate::list::VOLUMES.metrics());
         Inputs::none().with_metrics(metrics).with_metrics(self.settings.common.remedy.metric())
     }
 

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::{HashMap, HashSet};
-use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX};
+use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX, system};
 use tidegate_event::{ClusterState, Labels, Name, Presence, Resource, Sample, SampleKind, Severity};
 
 use crate::consumer_reading::{ConsumerFigure, ConsumerReading};
@@ -40,13 +40,13 @@ impl Essentials {
         let value = sample.value();
         let of_node = |name, value, unit| gauge(name, sample.resource.clone(), value, unit, sample.at);
         match &*sample.name {
-            "system.load.1m" => of_node("load", value, "1"),
+            system::LOAD => of_node("load", value, "1"),
             "tidegate.core_load" => of_node("core_load", value, "1"),
             "kurrentdb.sys_cpu" => of_node("cpu_usage", value, "%"),
-            "system.memory.used" => of_node("memory_used", value, "By"),
+            system::MEMORY_USED => of_node("memory_used", value, "By"),
             "system.memory.available" => of_node("memory_available", value, "By"),
             "tidegate.memory_usage" => of_node("memory_usage", value * 100.0, "%"),
-            "system.filesystem.used" => of_node("disk_used", value, "By"),
+            system::VOLUME_USED => of_node("disk_used", value, "By"),
             "tidegate.disk_usage" => of_node("disk_usage", value * 100.0, "%"),
             "kurrentdb.io_events" => of_node("write_rate", self.write_rate(sample)?, "{event}/s"),
             CONSUMER_LAG => of_consumer("consumer_lag", value, "s", sample),

@@ -2,6 +2,7 @@ use std::time::Duration;
 
 use tidegate_event::Resource;
 use tidegate_event::figure::{bytes, number};
+use tidegate_event::internal::system;
 
 use crate::clock::to_ms;
 use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, percent};
@@ -82,7 +83,7 @@ impl Threshold {
     ///
     /// **Inputs**: `system.load.1m` and `system.cpu.physical.count`, from [`Sample::load`](tidegate_event::Sample::load).
     pub fn core_load() -> ThresholdBuilder {
-        let measure = Measure::of_capacity("tidegate.core_load", "system.load.1m", "system.cpu.physical.count", "1");
+        let measure = Measure::of_capacity("tidegate.core_load", system::LOAD, system::CORES, "1");
         Self::builder("core-load", measure, Rule::at_once(2.0))
             .with_close(Rule::consistently(2.0, CLOSE_AFTER))
             .with_wording(CoreLoad)
@@ -100,9 +101,8 @@ impl Threshold {
     /// **Inputs**: `system.filesystem.used` and `system.filesystem.size`, from
     /// [`Sample::volume`](tidegate_event::Sample::volume); optionally `system.filesystem.inode_usage`.
     pub fn disk_usage() -> ThresholdBuilder {
-        let measure =
-            Measure::of_capacity("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By")
-                .with_second_share(INODE_USAGE);
+        let measure = Measure::of_capacity("tidegate.disk_usage", system::VOLUME_USED, system::VOLUME_SIZE, "By")
+            .with_second_share(INODE_USAGE);
         Self::builder("disk-usage", measure, Rule::consistently(0.80, Duration::from_mins(2)).with_samples(4))
             .with_close(Rule::at_once(0.80))
             .with_critical(0.90)
@@ -125,7 +125,7 @@ impl Threshold {
     /// **Inputs**: `system.memory.used` and `system.memory.total`, from
     /// [`Sample::memory`](tidegate_event::Sample::memory).
     pub fn memory_usage() -> ThresholdBuilder {
-        let measure = Measure::of_capacity("tidegate.memory_usage", "system.memory.used", "system.memory.total", "By");
+        let measure = Measure::of_capacity("tidegate.memory_usage", system::MEMORY_USED, system::MEMORY_TOTAL, "By");
         Self::builder("memory-usage", measure, Rule::at_once(0.90))
             .with_close(Rule::consistently(0.90, CLOSE_AFTER))
             .with_critical(0.95)

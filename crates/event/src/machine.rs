@@ -4,6 +4,22 @@ use chrono::{DateTime, Utc};
 
 use crate::{EventError, Name, Resource, Sample, SampleKind};
 
+/// The names of the metrics that the detectors for load, memory and disks read.
+pub mod system {
+    /// The number of physical cores.
+    pub const CORES: &str = "system.cpu.physical.count";
+    /// The one-minute load average.
+    pub const LOAD: &str = "system.load.1m";
+    /// The memory in bytes.
+    pub const MEMORY_TOTAL: &str = "system.memory.total";
+    /// The used memory in bytes, without the page cache.
+    pub const MEMORY_USED: &str = "system.memory.used";
+    /// The size of a volume in bytes.
+    pub const VOLUME_SIZE: &str = "system.filesystem.size";
+    /// The used bytes of a volume.
+    pub const VOLUME_USED: &str = "system.filesystem.used";
+}
+
 /// The measurements of a node, under the names that the built-in detectors read.
 ///
 /// ```
@@ -20,24 +36,21 @@ impl Sample {
     /// # Errors
     /// If `load` is not finite.
     pub fn load(node: &Resource, load: f64, physical_cores: u32, at: DateTime<Utc>) -> Result<[Self; 2], EventError> {
-        let load = Self::new("system.load.1m", node.clone(), load, "1", at)?.with_kind(SampleKind::Gauge);
-        Ok([gauge("system.cpu.physical.count", node, physical_cores.into(), "1", at), load])
+        let load = Self::new(system::LOAD, node.clone(), load, "1", at)?.with_kind(SampleKind::Gauge);
+        Ok([gauge(system::CORES, node, physical_cores.into(), "1", at), load])
     }
 
     /// Creates `system.memory.total` and `system.memory.used`, in bytes, for `memory-usage`.
     ///
     /// `used` is the total minus the available memory, so it leaves out the page cache.
     pub fn memory(node: &Resource, used: u64, total: u64, at: DateTime<Utc>) -> [Self; 2] {
-        [gauge("system.memory.total", node, total, "By", at), gauge("system.memory.used", node, used, "By", at)]
+        [gauge(system::MEMORY_TOTAL, node, total, "By", at), gauge(system::MEMORY_USED, node, used, "By", at)]
     }
 
     /// Creates `system.filesystem.size` and `system.filesystem.used`, in bytes, for `disk-usage` and `disk-full-soon`.
     pub fn volume(node: &Resource, mount_point: impl Into<Name>, used: u64, size: u64, at: DateTime<Utc>) -> [Self; 2] {
         let volume = node.clone().with_part(mount_point);
-        [
-            gauge("system.filesystem.size", &volume, size, "By", at),
-            gauge("system.filesystem.used", &volume, used, "By", at),
-        ]
+        [gauge(system::VOLUME_SIZE, &volume, size, "By", at), gauge(system::VOLUME_USED, &volume, used, "By", at)]
     }
 }
 

@@ -1,6 +1,6 @@
 //! The effect of a server's own figures on the coverage of a node that also has a host source.
 
-use tidegate_event::internal::{Machine, Need, Shortage, Supply};
+use tidegate_event::internal::{Machine, Need, Shortage, Supply, system};
 use tidegate_event::{Event, Name, Resource, Signal};
 
 use super::part::Role;
@@ -33,10 +33,10 @@ impl CoverageTracker {
         for signal in signals {
             let Signal::Event(Event::Metric(sample)) = signal else { continue };
             match (&*sample.name, &sample.resource.part) {
-                ("system.cpu.physical.count", None) => figures.push(Machine::Cores),
-                ("system.load.1m", None) => figures.push(Machine::Load),
-                ("system.memory.used", None) => figures.push(Machine::Memory),
-                ("system.filesystem.used", Some(volume)) => volumes.push(volume.clone()),
+                (system::CORES, None) => figures.push(Machine::Cores),
+                (system::LOAD, None) => figures.push(Machine::Load),
+                (system::MEMORY_USED, None) => figures.push(Machine::Memory),
+                (system::VOLUME_USED, Some(volume)) => volumes.push(volume.clone()),
                 _ => {}
             }
         }

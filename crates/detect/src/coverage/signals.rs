@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{
-    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, NAMED_VOLUME, Need, SUPPLY, Shortage, Supply,
+    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, NAMED_VOLUME, Need, SUPPLY, Shortage, Supply, system,
 };
 use tidegate_event::{
     ClusterViews, Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind,
@@ -103,8 +103,8 @@ impl CoverageTracker {
     fn sample(&mut self, sample: &Sample) {
         let resource = &sample.resource;
         match &*sample.name {
-            "system.cpu.physical.count" => self.measured(resource, Machine::Cores),
-            "system.load.1m" => {
+            system::CORES => self.measured(resource, Machine::Cores),
+            system::LOAD => {
                 self.require_cores(resource);
                 self.measured(resource, Machine::Load);
             }
@@ -113,14 +113,14 @@ impl CoverageTracker {
                     scope.gossip_interval = Duration::try_from_secs_f64(sample.value()).map_or(0, to_ms);
                 }
             }
-            "system.memory.total" if resource.part.is_none() => self.set_memory_total(resource, sample.value()),
+            system::MEMORY_TOTAL if resource.part.is_none() => self.set_memory_total(resource, sample.value()),
             ServerFigures::METRIC => {
                 if let Some(figures) = sample.payload() {
                     self.observe_server(resource, figures);
                 }
             }
-            "system.memory.used" => self.measured(resource, Machine::Memory),
-            "system.filesystem.used" => {
+            system::MEMORY_USED => self.measured(resource, Machine::Memory),
+            system::VOLUME_USED => {
                 self.measured(&resource.without_part(), Machine::Volumes);
                 self.set(resource, VOLUMES, Supply::Available);
             }

@@ -2,6 +2,7 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::figure::{bytes, span};
+use tidegate_event::internal::system;
 use tidegate_event::{Reading, Resource, Severity};
 
 use super::volume::Estimate;
@@ -131,7 +132,7 @@ fn evidence(estimate: &Estimate, limit: Duration) -> Vec<Reading> {
         evidence.push(left.with_limit(to_ms(limit) as f64 / HOUR));
     }
     evidence.push(Reading::new("tidegate.disk_full.rate", estimate.line.rate * HOUR / GIB, "GiBy/h"));
-    evidence.push(Reading::new(super::USED, estimate.used, "By"));
-    evidence.push(Reading::new(super::SIZE, estimate.size, "By"));
+    evidence.push(Reading::new(system::VOLUME_USED, estimate.used, "By"));
+    evidence.push(Reading::new(system::VOLUME_SIZE, estimate.size, "By"));
     evidence
 }

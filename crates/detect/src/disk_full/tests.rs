@@ -28,7 +28,7 @@ fn detector() -> DiskFullSoon {
 
 fn measure(detector: &mut DiskFullSoon, name: &str, seconds: i64, percent: f64) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (sample, value) in [(SIZE, SIZE_BYTES), (USED, SIZE_BYTES * percent / 100.0)] {
+    for (sample, value) in [(system::VOLUME_SIZE, SIZE_BYTES), (system::VOLUME_USED, SIZE_BYTES * percent / 100.0)] {
         let sample = Sample::new(sample, volume(name), value, "By", at(seconds)).expect("finite");
         detector.receive(&Signal::from(sample), &mut findings);
     }

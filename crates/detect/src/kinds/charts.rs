@@ -1,6 +1,6 @@
 //! The values that have charts, and their titles.
 
-use tidegate_event::internal::Kind;
+use tidegate_event::internal::{Kind, system};
 use tidegate_event::{IssueEvent, Reading, Resource};
 
 use super::REPLICATION_LAG;
@@ -33,8 +33,8 @@ const TITLES: &[(&str, &str)] = &[
     ("kurrentdb.queue_queueing_duration_max_seconds", "longest queue delay"),
     ("kurrentdb.kestrel_connections", "open connections"),
     ("kurrentdb.current_incoming_grpc_calls", "open calls"),
-    ("system.cpu.physical.count", "physical cores"),
-    ("system.load.1m", "load average"),
+    (system::CORES, "physical cores"),
+    (system::LOAD, "load average"),
     ("tidegate.core_load", "load per core"),
     ("tidegate.memory_usage", "memory"),
     ("tidegate.disk_usage", "disk"),

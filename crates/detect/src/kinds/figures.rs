@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::Sample;
+use tidegate_event::internal::system;
 
 use super::metrics::MAINTENANCE;
 
@@ -45,8 +46,8 @@ impl FigureInput {
                 _ => return None,
             },
             "kurrentdb.sys_cpu" => Self::CpuUsage((value / 100.0).clamp(0.0, 1.0)),
-            "system.filesystem.size" => Self::VolumeSize(value),
-            "system.filesystem.used" => Self::VolumeUsed(value),
+            system::VOLUME_SIZE => Self::VolumeSize(value),
+            system::VOLUME_USED => Self::VolumeUsed(value),
             "kurrentdb.certificate.not_after" => Self::Certificate(date(value)),
             "kurrentdb.certificate.count" => Self::Certificate(None),
             "kurrentdb.license.not_after" => Self::License(date(value)),

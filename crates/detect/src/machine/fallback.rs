@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
+use tidegate_event::internal::system;
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource, Sample, Signal};
 
 use self::memory::Memory;
@@ -22,7 +23,6 @@ use crate::cadence::Cadence;
 const CURRENT: TimeDelta = TimeDelta::seconds(30);
 /// The time after which a node without figures is forgotten.
 const FORGET_AFTER: TimeDelta = TimeDelta::hours(1);
-const CORES: &str = "system.cpu.physical.count";
 
 /// The nodes that have both a host source and the figures of their server.
 #[derive(Debug)]
@@ -100,11 +100,11 @@ impl Fallback {
         let Some(node) = self.nodes.get_mut(&sample.resource.without_part()) else { return };
         node.waiting_since = None;
         match (&*sample.name, &sample.resource.part) {
-            (CORES, None) => node.cores = Some(sample.value()),
-            ("system.load.1m", None) => node.load.renew(now()),
-            (memory::TOTAL, None) => node.memory.total = Some(sample.value()),
-            (memory::USED, None) => node.memory.observe(sample.value(), now()),
-            (volumes::SIZE | volumes::USED, Some(path)) => node.volumes.observe(path, sample, now()),
+            (system::CORES, None) => node.cores = Some(sample.value()),
+            (system::LOAD, None) => node.load.renew(now()),
+            (system::MEMORY_TOTAL, None) => node.memory.total = Some(sample.value()),
+            (system::MEMORY_USED, None) => node.memory.observe(sample.value(), now()),
+            (system::VOLUME_SIZE | system::VOLUME_USED, Some(path)) => node.volumes.observe(path, sample, now()),
             _ => {}
         }
     }
@@ -173,8 +173,11 @@ impl Fallback {
         selection.has_host = node.waiting_since.is_none();
         selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < selection.first_timeout);
         if !selection.is_waiting && (node.cores.is_none() || !selection.is_current(&node.load)) {
-            let cores = node.cores.or_else(|| evidence(selection.issue("core-load", None)?, CORES)).or(figures.cores);
-            for (name, value) in [(CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load)) {
+            let cores =
+                node.cores.or_else(|| evidence(selection.issue("core-load", None)?, system::CORES)).or(figures.cores);
+            for (name, value) in
+                [(system::CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load))
+            {
                 // Without cores, the detector would divide by those of the former machine.
                 if let Some(value) = value.filter(|_| cores.is_some() || !node.may_be_resized) {
                     selection.add(name, None, value, "1");

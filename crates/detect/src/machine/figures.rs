@@ -1,6 +1,7 @@
 //! The load, memory and volumes of a node, as the KurrentDB source sends them in one sample.
 
 use tidegate_event::Name;
+use tidegate_event::internal::system;
 
 /// The load, memory and volumes of a node, as its server reports them.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -22,7 +23,7 @@ impl ServerFigures {
     /// The name of its sample.
     pub const METRIC: &str = "tidegate.server_figures";
     /// The metrics of the load averages.
-    pub const LOAD: [&str; 3] = ["system.load.1m", "system.load.5m", "system.load.15m"];
+    pub const LOAD: [&str; 3] = [system::LOAD, "system.load.5m", "system.load.15m"];
 }
 
 /// The memory of a node in bytes, as its server reports it.

@@ -1,5 +1,6 @@
 use foldhash::fast::FixedState;
 use indexmap::IndexMap;
+use tidegate_event::internal::system;
 use tidegate_event::{Event, Name, Resource, Sample, Signal};
 
 use crate::pair::{LASTING, Pair, Term};
@@ -29,9 +30,9 @@ impl Ratios {
     /// Creates the ratios of the standard detectors.
     pub fn standard() -> Self {
         let rules = [
-            ("tidegate.core_load", "system.load.1m", "system.cpu.physical.count"),
-            ("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size"),
-            ("tidegate.memory_usage", "system.memory.used", "system.memory.total"),
+            ("tidegate.core_load", system::LOAD, system::CORES),
+            ("tidegate.disk_usage", system::VOLUME_USED, system::VOLUME_SIZE),
+            ("tidegate.memory_usage", system::MEMORY_USED, system::MEMORY_TOTAL),
         ];
         Self { rules: rules.into_iter().map(|(name, above, below)| Rule::new(name, above, below)).collect() }
     }

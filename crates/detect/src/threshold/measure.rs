@@ -1,5 +1,6 @@
 use std::borrow::Cow;
 
+use tidegate_event::internal::system;
 use tidegate_event::{Name, Reading, Resource, Sample};
 
 use crate::pair::{Defect, LASTING, Pair, Quotient, Term};
@@ -160,7 +161,7 @@ impl Measure {
     pub(super) fn describe(&self, defect: Defect) -> Option<String> {
         let Ratio { numerator, denominator, .. } = self.ratio.as_ref().filter(|_| self.common.is_none())?;
         match defect {
-            Defect::NoDenominator if **denominator == *"system.cpu.physical.count" => None,
+            Defect::NoDenominator if **denominator == *system::CORES => None,
             Defect::NoDenominator => Some(format!(
                 "Samples of `{numerator}` have no current `{denominator}`. Send both in each measurement, for the same resource."
             )),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::system;
 use tidegate_event::{Cursor, Name, Resource, Sample, Signal};
 use tidegate_source::{SourceError, SourceErrorKind};
 
@@ -155,7 +156,7 @@ impl Signals<'_> {
     fn add_cores(&mut self, cores: Measured<Cores>) {
         match cores {
             Ok(Cores::Physical(count) | Cores::Logical(count)) => {
-                self.add_sample("system.cpu.physical.count", None, count as f64, "1");
+                self.add_sample(system::CORES, None, count as f64, "1");
             }
             Err(reason) => self.add_gap("cpu", reason),
         }
@@ -164,7 +165,7 @@ impl Signals<'_> {
     fn add_load(&mut self, load: Measured<[f64; 3]>) {
         match load {
             Ok([one, five, fifteen]) => {
-                self.add_sample("system.load.1m", None, one, "1");
+                self.add_sample(system::LOAD, None, one, "1");
                 self.add_sample("system.load.5m", None, five, "1");
                 self.add_sample("system.load.15m", None, fifteen, "1");
             }
@@ -177,8 +178,8 @@ impl Signals<'_> {
             Ok(memory) => memory,
             Err(reason) => return self.add_gap("memory", reason),
         };
-        self.add_bytes("system.memory.total", None, memory.total);
-        self.add_bytes("system.memory.used", None, memory.used);
+        self.add_bytes(system::MEMORY_TOTAL, None, memory.total);
+        self.add_bytes(system::MEMORY_USED, None, memory.used);
         self.add_bytes("system.memory.available", None, memory.total.saturating_sub(memory.used));
         if let Some(swap) = memory.swap {
             self.add_bytes("system.paging.total", None, swap.total);
@@ -191,8 +192,8 @@ impl Signals<'_> {
         if let Some(share) = usage.inodes {
             self.add_sample("system.filesystem.inode_usage", Some(volume), share, "1");
         }
-        self.add_bytes("system.filesystem.size", Some(volume), usage.space.size());
-        self.add_bytes("system.filesystem.used", Some(volume), usage.space.used());
+        self.add_bytes(system::VOLUME_SIZE, Some(volume), usage.space.size());
+        self.add_bytes(system::VOLUME_USED, Some(volume), usage.space.used());
     }
 
     /// Reports which volumes exist, so that the issues of the others close.

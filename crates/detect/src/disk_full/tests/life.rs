@@ -118,7 +118,7 @@ fn ignores_impossible_values() {
     let mut detector = detector();
     let mut findings = Vec::new();
     for seconds in (0..7_200).step_by(30) {
-        for (name, value) in [(SIZE, 0.0), (USED, 0.0)] {
+        for (name, value) in [(system::VOLUME_SIZE, 0.0), (system::VOLUME_USED, 0.0)] {
             let sample = Sample::new(name, volume("a"), value, "By", at(seconds)).expect("finite");
             detector.observe(&Signal::from(sample), &mut findings);
         }

@@ -57,7 +57,7 @@ fn small_volume_is_full_when_the_next_chunk_does_not_fit() {
     for minute in 0..180 {
         // 60 MiB per hour, until 250 MiB are free.
         let used = 650.0 + f64::from(minute).min(124.0);
-        for (sample, mebibytes) in [(SIZE, 1024.0), (USED, used)] {
+        for (sample, mebibytes) in [(system::VOLUME_SIZE, 1024.0), (system::VOLUME_USED, used)] {
             let bytes = mebibytes * GIB / 1024.0;
             let sample = Sample::new(sample, volume("a"), bytes, "By", at(i64::from(minute) * 60)).expect("finite");
             detector.observe(&Signal::from(sample), &mut findings);

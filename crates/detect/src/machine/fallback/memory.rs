@@ -1,13 +1,12 @@
 //! Selects the memory figures of a server that the host source does not measure.
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::system;
 
 use super::{Freshness, Selection, evidence};
 use crate::machine::{ServerMemory, Usage};
 
 const KIND: &str = "memory-usage";
-pub(super) const TOTAL: &str = "system.memory.total";
-pub(super) const USED: &str = "system.memory.used";
 /// The share by which two totals of the same memory can differ.
 const TOLERANCE: f64 = 0.1;
 /// The share of the memory by which the server's usage can be below that of the host source, and still confirm it.
@@ -42,7 +41,7 @@ impl Memory {
         if let Some((used, process)) = self.new_used.take().zip(server.process) {
             self.has_mapped_files = process.used > used + process.size * TOLERANCE;
         }
-        let total = self.total.or_else(|| evidence(selection.issue(KIND, None)?, TOTAL));
+        let total = self.total.or_else(|| evidence(selection.issue(KIND, None)?, system::MEMORY_TOTAL));
         let differs = |size: f64| total.is_some_and(|total| (size - total).abs() > total * TOLERANCE);
         let is_heap_only = server.is_limit_assumed && has_own_heap_limit(server, total);
         let is_limited = server.is_limited && !is_heap_only;
@@ -74,8 +73,9 @@ impl Memory {
     ///
     /// The host source may have measured other memory, such as a container's.
     fn replace(&mut self, usage: Usage, selection: &mut Selection<'_>) {
-        let reported =
-            selection.issue(KIND, None).and_then(|issue| Some(evidence(issue, USED)? / evidence(issue, TOTAL)?));
+        let reported = selection
+            .issue(KIND, None)
+            .and_then(|issue| Some(evidence(issue, system::MEMORY_USED)? / evidence(issue, system::MEMORY_TOTAL)?));
         self.is_replaced |= reported.is_none_or(|share| usage.used / usage.size >= share - AGREEMENT);
         add(selection, None, self.is_replaced.then_some(usage));
     }
@@ -119,7 +119,11 @@ fn has_own_heap_limit(server: &ServerMemory, total: Option<f64>) -> bool {
 
 fn add(selection: &mut Selection<'_>, part: Option<&str>, usage: Option<Usage>) {
     let Some(usage) = usage else { return };
-    for (name, bytes) in [(TOTAL, usage.size), (USED, usage.used), ("system.memory.available", usage.free())] {
+    for (name, bytes) in [
+        (system::MEMORY_TOTAL, usage.size),
+        (system::MEMORY_USED, usage.used),
+        ("system.memory.available", usage.free()),
+    ] {
         selection.add(name, part, bytes, "By");
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::Part;
+use tidegate_event::internal::{Part, system};
 use tidegate_event::{IssueEvent, Name, Sample, Signal};
 
 use super::{FORGET_AFTER, Freshness, Selection, evidence};
@@ -11,8 +11,6 @@ use crate::DiskFullSoon;
 use crate::kinds::metrics::INODE_USAGE;
 use crate::machine::Usage;
 
-pub(super) const SIZE: &str = "system.filesystem.size";
-pub(super) const USED: &str = "system.filesystem.used";
 const KINDS: [&str; 2] = ["disk-usage", DiskFullSoon::KIND];
 /// The mismatches in a row that end a pair. The two sources measure at different times.
 const MISMATCHES: u8 = 3;
@@ -54,7 +52,7 @@ impl Volumes {
     /// Records the size or the used bytes that the host source has measured.
     pub(super) fn observe(&mut self, path: &Name, sample: &Sample, now: DateTime<Utc>) {
         let volume = self.host.entry(path.clone()).or_default();
-        if *sample.name == *SIZE {
+        if *sample.name == *system::VOLUME_SIZE {
             volume.usage.size = sample.value();
         } else {
             (volume.usage.used, volume.is_new) = (sample.value(), true);
@@ -104,7 +102,8 @@ impl ServerVolume {
             KINDS.contains(&&**issue.key.kind()) && issue.key.resource().has_same_node(&selection.carrier.resource)
         });
         let measured = of_node.filter_map(|issue| {
-            let usage = Usage { used: evidence(issue, USED)?, size: evidence(issue, SIZE)? };
+            let usage =
+                Usage { used: evidence(issue, system::VOLUME_USED)?, size: evidence(issue, system::VOLUME_SIZE)? };
             Some((issue.key.resource().part.as_ref()?, usage))
         });
         // The volume may have filled since then. An emptier one may be another, and would resolve the issue.
@@ -153,8 +152,8 @@ impl ServerVolume {
         let is_due = !selection.is_waiting || issues(&self.name, selection).next().is_some();
         self.is_selected = !is_measured && is_due && !lacks_inodes();
         if self.is_selected {
-            selection.add(SIZE, Some(&self.name), usage.size - self.reserved, "By");
-            selection.add(USED, Some(&self.name), (usage.used - self.reserved).max(0.0), "By");
+            selection.add(system::VOLUME_SIZE, Some(&self.name), usage.size - self.reserved, "By");
+            selection.add(system::VOLUME_USED, Some(&self.name), (usage.used - self.reserved).max(0.0), "By");
         }
     }
 }

@@ -1,5 +1,6 @@
 use tidegate_detect::internal::{ServerMemory, Usage};
 use tidegate_event::figure;
+use tidegate_event::internal::system;
 
 use super::Figure;
 use super::standard_samples::StandardSamples;
@@ -59,12 +60,12 @@ impl MemoryValues {
                 usage.used = usage.used.max(usage.size - free);
             }
             output.figures.memory.usage = Some(usage);
-            output.add("system.memory.total", None, usage.size, "By");
-            output.add("system.memory.used", None, usage.used, "By");
+            output.add(system::MEMORY_TOTAL, None, usage.size, "By");
+            output.add(system::MEMORY_USED, None, usage.used, "By");
             return output.add("system.memory.available", None, usage.free(), "By");
         }
         match total {
-            Some(total) => output.add("system.memory.total", None, total, "By"),
+            Some(total) => output.add(system::MEMORY_TOTAL, None, total, "By"),
             None => output.add_missing(
                 Figure::MemoryTotal,
                 "the server reports only the memory limit of its garbage collector, from 25.1 on three fifths of the \
@@ -96,7 +97,7 @@ impl MemoryValues {
 fn add_used(output: &mut StandardSamples<'_>, total: f64, free: f64) {
     if free <= total {
         output.figures.memory.usage = Some(Usage { used: total - free, size: total });
-        return output.add("system.memory.used", None, total - free, "By");
+        return output.add(system::MEMORY_USED, None, total - free, "By");
     }
     let source = if output.options.physical_memory.is_some() { "in physical_memory" } else { "reported by the server" };
     let (free, total) = (figure::bytes(free), figure::bytes(total));

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{ServerFigures, Usage};
+use tidegate_event::internal::system;
 use tidegate_event::{Sample, figure};
 use tidegate_exposition::Sample as ServerSample;
 
@@ -108,7 +109,7 @@ impl MachineValues {
         };
         let mut output = StandardSamples { options, at, samples: Vec::new(), missing: Vec::new(), figures };
         match options.physical_cores {
-            Some(cores) => output.add("system.cpu.physical.count", None, f64::from(cores), "1"),
+            Some(cores) => output.add(system::CORES, None, f64::from(cores), "1"),
             None => output.missing.push(missing_cores()),
         }
         self.add_load(&mut output);
@@ -172,8 +173,8 @@ impl MachineValues {
             output.add_missing(Figure::Filesystem, reason, fix);
         }
         for (mount_point, space) in live {
-            output.add("system.filesystem.size", Some(&mount_point), space.size, "By");
-            output.add("system.filesystem.used", Some(&mount_point), space.used, "By");
+            output.add(system::VOLUME_SIZE, Some(&mount_point), space.size, "By");
+            output.add(system::VOLUME_USED, Some(&mount_point), space.used, "By");
             output.figures.volumes.push((texts::name(&mount_point), space));
         }
     }
