@@ -84,7 +84,10 @@ impl Location {
         }
         let storage = self.read().ok()?.storage().ok()?;
         control::is_stopped(storage.dir()?).await.then(|| {
-            format!("note: this command has used ./{DEFAULT_FILE}, whose agent is not running. {}", hint::for_service())
+            format!(
+                "note: this command used ./{DEFAULT_FILE}, but no agent runs with that file. {}",
+                hint::for_service()
+            )
         })
     }
 }

@@ -45,8 +45,16 @@ impl Starter {
         match (is_unit, var_os("MANAGERPID")) {
             (true, None) => Self::System,
             (true, Some(_)) => Self::UserSession,
-            (false, _) if own_id == 1 => Self::Container,
+            (false, _) if own_id == 1 || is_child_of_container_init() => Self::Container,
             (false, _) => Self::Other,
         }
     }
+}
+
+/// Returns whether the parent is the first process and is not systemd, as with `docker run --init`.
+fn is_child_of_container_init() -> bool {
+    #[cfg(unix)]
+    return std::os::unix::process::parent_id() == 1 && !Path::new("/run/systemd/system").exists();
+    #[cfg(not(unix))]
+    false
 }

@@ -35,6 +35,16 @@ impl Owner {
         &self.0.name
     }
 
+    /// Returns whether this user has started the process with `sudo`.
+    pub(crate) fn has_run_sudo(&self) -> bool {
+        std::env::var_os("SUDO_USER").is_some_and(|user| user == self.name())
+    }
+
+    /// Returns whether the user can enter the parents of `path`.
+    pub(crate) fn can_reach(&self, path: &Path) -> Result<bool, Failure> {
+        self.borrow_rights().map(|_rights| path.symlink_metadata().is_ok())
+    }
+
     /// Takes the user's rights until the result is dropped.
     pub(crate) fn borrow_rights(&self) -> Result<Rights, Failure> {
         self.0.borrow_rights().map_err(|error| self.failure(&error))

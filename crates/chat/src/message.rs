@@ -2,7 +2,7 @@
 
 use tidegate_event::internal::{Escalation, WorstState, escalation, location, saved};
 use tidegate_event::{
-    Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
+    Acknowledgement, EpisodeId, Event, IssueEvent, Link, Name, Notification, Reading, Resource, Severity, figure, text,
 };
 
 use crate::Format;
@@ -13,6 +13,7 @@ const MAX_READINGS: usize = 12;
 /// The limits of the services leave room for three links, and ntfy accepts no more.
 const MAX_LINKS: usize = 3;
 /// Each span adds markup that the total does not count, and Telegram accepts only 100 entities.
+const MAX_STEPS: usize = 3;
 const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
 const REMEDY: &str = "What to do";
@@ -203,9 +204,11 @@ impl Message {
         message
     }
 
-    fn add_escalation(&mut self, Escalation { integration, at, command }: &Escalation, format: &Format) {
-        let (integration, at) = (format.line(integration, NAME), figure::time(*at));
-        self.add_text(ESCALATION, format!("To {integration} at {at}, unless someone acknowledges it."));
+    fn add_escalation(&mut self, Escalation { steps, command }: &Escalation, format: &Format) {
+        let step =
+            |(at, integration): &(_, Name)| format!("{} at {}", format.line(integration, NAME), figure::time(*at));
+        let steps = steps.iter().take(MAX_STEPS).map(step).collect::<Vec<_>>().join(" and to ");
+        self.add_text(ESCALATION, format!("To {steps}, unless someone acknowledges or mutes it."));
         if let Some(command) = command {
             self.add_text(ACKNOWLEDGE, format.remedy(&format!("`{command}`"), format.text));
         }

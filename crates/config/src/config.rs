@@ -154,9 +154,7 @@ impl fmt::Debug for Config {
 fn read(path: &Path) -> Result<String, String> {
     let describe = |error: std::io::Error| match error.kind() {
         std::io::ErrorKind::NotFound => "file not found".to_owned(),
-        std::io::ErrorKind::PermissionDenied => {
-            "permission denied; allow this user to read the file, or run the command as a user who can".to_owned()
-        }
+        std::io::ErrorKind::PermissionDenied => "permission denied for this user".to_owned(),
         _ => tidegate_base::error::describe(&error),
     };
     if std::fs::metadata(path).map_err(describe)?.is_dir() {

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Circumstances, Kind, RECOVERED, Reported, Saved, node_names, saved, with_nodes};
+use tidegate_event::internal::{
+    Circumstances, Kind, NODE_AGENT_PART, RECOVERED, Reported, Saved, node_names, saved, with_nodes,
+};
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
 
 use crate::invocation::Invocation;
@@ -136,8 +138,12 @@ impl Composer {
 
     /// Returns a remedy whose `tidegate` commands reach this agent. The alert of another program stays as it is.
     fn with_invocation(&self, key: &IssueKey, remedy: Name) -> Name {
-        let adapted = (key.origin() == Origin::Own).then(|| self.invocation.adapt(&remedy));
-        adapted.flatten().map_or(remedy, Name::from)
+        let adapted = match key.resource().part.as_deref() {
+            _ if key.origin() != Origin::Own => None,
+            Some(NODE_AGENT_PART) => self.invocation.on_node().adapt(&remedy),
+            _ => self.invocation.adapt(&remedy),
+        };
+        adapted.map_or(remedy, Name::from)
     }
 
     pub(crate) fn cluster(&self, key: &IssueKey) -> Option<&ClusterState> {
@@ -292,5 +298,17 @@ mod tests {
             (&*report.details.remedy, report.sent_remedy),
             ("Follow `tidegate guide node-fatal`.", Some(issue.remedy))
         );
+    }
+
+    #[test]
+    fn command_for_a_node_does_not_name_the_central_file() {
+        let composer = Composer { invocation: Invocation::new("tidegate", true, Some("/a")), ..Composer::default() };
+        for (part, flag) in [(NODE_AGENT_PART, ""), ("metrics", " --config /a")] {
+            let key = IssueKey::new("not-measured", node("a").with_part(part));
+            assert_eq!(
+                *composer.with_invocation(&key, "`tidegate check`".into()),
+                format!("`sudo tidegate check{flag}`")
+            );
+        }
     }
 }

@@ -34,6 +34,11 @@ impl Invocation {
         Self { program: program.to_owned(), has_sudo, file_flag }
     }
 
+    /// Returns the form for a node, whose agent has another file than the central one.
+    pub(crate) fn on_node(&self) -> Self {
+        Self { file_flag: String::new(), ..self.clone() }
+    }
+
     /// Returns the command line with these arguments, such as `status --all`.
     pub fn command(&self, arguments: &str) -> String {
         let Self { program, has_sudo, file_flag } = self;

@@ -200,13 +200,11 @@ pub struct SteadyTimes {
     pub at: DateTime<Utc>,
 }
 
-/// The next step of an issue that nobody has acknowledged.
+/// The remaining steps of an issue that nobody has acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Escalation {
-    /// The integration that receives the issue next.
-    pub integration: Name,
-    /// When it does.
-    pub at: DateTime<Utc>,
+    /// When each integration receives the issue, the earliest first. No edit follows when one of them does.
+    pub steps: Vec<(DateTime<Utc>, Name)>,
     /// The command that acknowledges the episode, for a chat without a button or a link.
     pub command: Option<String>,
 }

@@ -106,7 +106,7 @@ pub fn as_replaced(mut key: IssueKey) -> IssueKey {
     key
 }
 
-/// Returns the next step that a chat message announces.
+/// Returns the steps that a chat message announces.
 pub fn escalation(issue: &IssueEvent) -> Option<&Escalation> {
     issue.key.transient().escalation.as_deref()
 }

@@ -160,7 +160,7 @@ impl HealthSummary {
         } else if let Some(reason) = cluster.state.as_deref().and_then(unknown_membership) {
             unknown(&reason)
         } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {
-            unknown("some metrics cannot be read")
+            unknown("some of its data is missing")
         } else if !problems.is_empty() {
             unknown("a warning about its setup is open")
         } else if has_node(Health::NoData) || has_node(Health::Unreachable) || has_node(Health::Dead) {

@@ -65,6 +65,20 @@ async fn status_shows_the_kind_and_ack_needs_no_login_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_chat_names_each_step_in_the_order_of_their_times() {
+    let (site, slack) = (Site::new(""), Slack::start().await);
+    let steps = [("boss", "2h"), ("team", "1h")].map(|(name, delay)| {
+        format!("[[integration]]\nname = '{name}'\nsink = 'webhook'\nurl = 'https://{name}.test'\nescalate_after = '{delay}'\n")
+    });
+    site.write("tidegate.toml", format!("{CONFIG}\n{}{}", steps.concat(), slack.integration("chat", "")));
+    let agent = site.start();
+    let message = || slack.service.all().iter().map(|one| one.body().to_string()).find(|text| text.contains("Memory"));
+    wait_until("a message", || message().is_some()).await;
+    assert_contains(&message().expect("a message"), &["To team at 20", "UTC and to boss at 20"]);
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
     let buttons = format!("app_token = '{APP_TOKEN}'");
     for (pager, chat, has_command) in [
@@ -87,7 +101,8 @@ async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
         let text = message().expect("a message");
         let episode = text.split_once("`tidegate ack ").and_then(|(_, rest)| rest.split('`').next());
         assert_eq!(episode.is_some(), has_command, "{pager}{chat}: {text}");
-        let says_when = text.contains("To pager at 20") && text.contains("UTC, unless someone acknowledges it.");
+        let says_when =
+            text.contains("To pager at 20") && text.contains("UTC, unless someone acknowledges or mutes it.");
         assert_eq!(says_when, pager.is_empty(), "{pager}{chat}: {text}");
         if let Some(episode) = episode {
             assert_contains(&site.succeed(&["ack", episode, "--by", "anna"]), &["Memory", "Acknowledged by anna"]);

@@ -84,7 +84,7 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
     node.stop().await;
     let received = |text: &str| webhook.messages().iter().any(|message| message.data.to_string().contains(text));
     wait_until("the silent node", || received("The agent has sent no current data since")).await;
-    assert_eq!(opened("The node agent on node never of cluster orders sends no data"), 1);
+    assert_eq!(opened("The agent on node never of cluster orders sends no data"), 1);
     let status = central_site.succeed(&["status"]);
     assert_contains(&status, &["Node agents:\n  orders/a: last report ", "\n  orders/never: no report yet\n"]);
     let status: serde_json::Value = serde_json::from_str(&central_site.succeed(&["status", "--json"])).expect("JSON");

@@ -248,3 +248,30 @@ async fn removed_console_leaves_no_warning() {
     let log = agent.wait().stderr;
     assert!(!log.contains("open alerts"), "{log}");
 }
+
+#[test]
+fn probe_reads_the_logs_with_the_rights_of_the_service() {
+    let tail = "[[source]]\ntype = 'tail'\ncluster = 'a'\nnode = 'b'\npath = '/var/lib/logs'\n";
+    let Some(machine) = Machine::new(&format!("state_dir = '/var/lib/tidegate'\n{tail}{CONSOLE}")) else { return };
+    fs::create_dir(machine.path("lib/logs")).expect("created");
+    machine.write("lib/logs/log20270101.json", "{}\n", 0o600);
+    assert_contains(&machine.run(ROOT, "check --probe", 1), &["permission denied"]);
+    machine.give("lib/logs/log20270101.json", ROOT, 0o640);
+    machine.run(ROOT, "check --probe", 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn owner_who_runs_sudo_gets_the_rights_of_root() {
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
+    machine.give("lib/tidegate", ANNA, 0o700);
+    let (agent, _) = machine.start(machine.command(ROOT, &format!("run {FOR_SERVICE}")).env("SUDO_USER", "anna")).await;
+    assert!(!files_of_root(&machine.path("lib/tidegate")).is_empty());
+    stop(agent);
+}
+
+/// After any change, even of a comment, `dpkg` asks each user whether to replace their configuration with this file.
+#[test]
+fn default_configuration_of_the_package_never_changes() {
+    let file = include_str!("../../../examples/agent/packaging/tidegate.toml");
+    assert_eq!(tidegate::event::internal::stable_hash(file.bytes()), 0x43b5_67b8_b979_b2ae);
+}

@@ -74,12 +74,15 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         {
             failures.push(format!("shard {}", settings.shard()));
         }
+        // Root can read the logs and volumes that the service cannot.
+        let rights = configuration.service_user().map(|user| user.borrow_rights()).transpose()?;
         let mut round = Round::run(plan, &kinds, detectors, Series::new(plan)).await;
         for source in plan.sources() {
             if !probe_source(source, &round, plan, screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
+        drop(rights);
         screen.say(round.coverage(plan, args.verbose));
         warnings.push_str(&round.rules.report(screen));
         warnings.insert_str(0, &routing.warnings(&round.found_names(plan)));
@@ -93,17 +96,17 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         if failed_integrations > 0 {
             failures.push(format!("{failed_integrations} of {} integrations", integrations.len()));
         }
-        failures
+        Ok::<_, Failure>(failures)
     };
     let mut stop = Stop::listen()?;
-    match or_stopped(probing, stop.signal()).await {
-        Ok(failures) if failures.is_empty() => Ok(warnings),
-        Ok(failures) => {
-            screen.say(warnings);
-            Err(Failure::Failed(format!("{} failed the check", failures.join(" and "))))
-        }
-        Err(signal) => Err(Failure::Failed(format!("stopped by {signal}"))),
+    let failures = or_stopped(probing, stop.signal())
+        .await
+        .map_err(|signal| Failure::Failed(format!("stopped by {signal}")))??;
+    if failures.is_empty() {
+        return Ok(warnings);
     }
+    screen.say(warnings);
+    Err(Failure::Failed(format!("{} failed the check", failures.join(" and "))))
 }
 
 /// Asks the running agent about the alerts of integrations that are no longer in the file.

@@ -61,10 +61,15 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
 /// Becomes the owner of the state directory if root has typed the command. A unit or a container sets its user on purpose.
 fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> Result<(), Failure> {
     let Some(dir) = dir.filter(|_| starter == Starter::Other) else { return Ok(()) };
-    if let Some(owner) = Owner::of(dir)
-        && owner.switch()?
-    {
-        let note = format!("note: {PROGRAM} runs as the user {}, who owns {}", owner.name(), dir.display());
+    let Some(owner) = Owner::of(dir) else { return Ok(()) };
+    // That person has asked for the rights of root, for example to read the logs.
+    if owner.has_run_sudo() {
+        return Ok(());
+    }
+    if owner.can_reach(dir)? && owner.switch()? {
+        let (user, dir) = (owner.name(), dir.display());
+        let note =
+            format!("note: {PROGRAM} runs as the user {user}, who owns {dir}; to stay root, use a `state_dir` of root");
         screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));
     }
     Ok(())

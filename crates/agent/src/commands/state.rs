@@ -44,7 +44,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
             format!(
                 "Moved {name} to {folder}: {summary}.\n\
                  To change the token or the database: edit [shared_state], then run `{}`.\n\
-                 To run a single agent instead: remove [shared_state], and set `state_dir` to this folder.\n",
+                 To run a single agent instead: remove [shared_state], set `state_dir` to this folder, and make the user of the agent its owner.\n",
                 command(&format!("state import {folder}"))
             )
         }

@@ -15,13 +15,16 @@ use crate::user::Owner;
 impl Configuration {
     /// Returns a warning for each file that root can read, but the service cannot. It is empty for another configuration.
     pub(crate) fn unreadable_for_service(&self) -> Result<String, Failure> {
-        let file = self.file.as_ref().filter(|file| service::is_file(&file.path));
-        let Some((file, user)) = file.zip(Owner::of_service(self.plan.storage().dir())) else {
-            return Ok(String::new());
-        };
+        let Some((file, user)) = self.file.as_ref().zip(self.service_user()) else { return Ok(String::new()) };
         let _rights = user.borrow_rights()?;
         let denied = std::iter::once(&*file.path).chain(self.plan.files()).filter(|path| is_denied(path));
         Ok(denied.map(|path| warning(path, user.name())).collect())
+    }
+
+    /// Returns the user of the service, if root has read the service's file.
+    pub(crate) fn service_user(&self) -> Option<Owner> {
+        let is_of_service = self.file.as_ref().is_some_and(|file| service::is_file(&file.path));
+        is_of_service.then(|| Owner::of_service(self.plan.storage().dir()))?
     }
 
     /// Makes root the owner of the state directory, if integrations come from there. That user may have written them, so

@@ -241,8 +241,8 @@ impl Wording for NotMeasured {
         let is_silent = figures.reason.is_none_or(|reason| SILENT_AGENT.iter().any(|start| reason.starts_with(start)));
         match (is_node_agent(figures.resource), is_silent) {
             (false, _) => format!("No measurements of {}", figures.resource),
-            (true, true) => format!("The node agent on {} sends no data", figures.resource.without_part()),
-            (true, false) => format!("The node agent on {} sends incomplete data", figures.resource.without_part()),
+            (true, true) => format!("The agent on {} sends no data", figures.resource.without_part()),
+            (true, false) => format!("The agent on {} sends incomplete data", figures.resource.without_part()),
         }
     }
 
@@ -448,7 +448,7 @@ impl Wording for Seconds {
 
 fn start_node_agent(target: &Target<'_>) -> String {
     format!(
-        "Check that the node agent runs on {}, and can reach this agent. If the machine no longer exists, add it to \
+        "Check that the node agent runs on {}, and can reach the central one. If the machine no longer exists, add it to \
          `removed` of the source `agents`.",
         target.node()
     )

@@ -23,6 +23,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
+use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{
     Events, Holds, Inhibitions, Integration, MetricSelection, Mute, OpenDeliveries, Pipeline, Recipient,
     RemovedIntegrations, RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
@@ -326,11 +327,10 @@ impl Integrations {
         for (name, ticket, batch) in calls {
             let Some(state) = self.all.get(&name) else { continue };
             let batch = self.links.add_to(batch, &state.integration, |issue| {
-                let next_step = |issue: &IssueEvent| self.next_step(issue, &state.integration, now);
                 if is_group(&issue.key) {
-                    state.pipeline.members(issue.episode).filter_map(next_step).min()
+                    self.next_steps(|| state.pipeline.members(issue.episode), &state.integration, now)
                 } else {
-                    next_step(issue)
+                    self.next_steps(|| std::iter::once(issue), &state.integration, now)
                 }
             });
             state.deliver_alerts(&mut self.tasks, TaskResult::Alerts, ticket, batch);
@@ -338,19 +338,24 @@ impl Integrations {
         wake
     }
 
-    /// Returns when an issue escalates, and to which integration. A tenant's `reader` learns only of that tenant's steps.
-    fn next_step(
+    /// Returns when the first of some issues escalates to each integration. A tenant's `reader` learns only of that tenant's steps.
+    fn next_steps<'a, I: Iterator<Item = &'a IssueEvent>>(
         &self,
-        issue: &IssueEvent,
+        issues: impl Fn() -> I,
         reader: &Integration,
         now: DateTime<Utc>,
-    ) -> Option<(DateTime<Utc>, &Name)> {
+    ) -> Vec<(DateTime<Utc>, Name)> {
         let tenant = reader.subscription().tenant();
-        let steps =
+        let visible =
             self.all.iter().filter(|(_, step)| tenant.is_none() || step.integration.subscription().tenant() == tenant);
+        let mut steps: Vec<_> = visible
+            .filter_map(|(name, step)| {
+                let first = issues().filter_map(|issue| step.pipeline.escalates_at(&issue.key, now)).min()?;
+                Some((first + self.clock_offset, name.clone()))
+            })
+            .collect();
+        steps.order_by(Ord::cmp);
         steps
-            .filter_map(|(name, step)| Some((step.pipeline.escalates_at(&issue.key, now)? + self.clock_offset, name)))
-            .min()
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.

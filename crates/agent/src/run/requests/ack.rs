@@ -21,7 +21,9 @@ pub(crate) struct Request {
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     let Some(handle) = &tools.handle else {
-        return Err(format!("{PROGRAM} is not running; start it, then run this command again"));
+        return Err(format!(
+            "{PROGRAM} is not running with this configuration, and only a running agent takes acknowledgements"
+        ));
     };
     let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
     let mut found = selection::find_alerts(&snapshot, &request.issue)?;

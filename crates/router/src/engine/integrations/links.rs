@@ -17,14 +17,14 @@ pub(super) struct Links {
 }
 
 impl Links {
-    /// Adds the links to the issues, and the escalation to those that have a `next_step`.
+    /// Adds the links to the issues, and the escalation to those that have `next_steps`.
     ///
     /// An event is copied only if it changes.
-    pub(super) fn add_to<'a>(
+    pub(super) fn add_to(
         &self,
         mut batch: Vec<Delivery>,
         to: &Integration,
-        next_step: impl Fn(&IssueEvent) -> Option<(DateTime<Utc>, &'a Name)>,
+        next_steps: impl Fn(&IssueEvent) -> Vec<(DateTime<Utc>, Name)>,
     ) -> Vec<Delivery> {
         let command = self.command_for(to);
         for delivery in &mut batch {
@@ -37,14 +37,14 @@ impl Links {
                 continue;
             }
             let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
-            let step = (!issue.is_closed()).then(|| next_step(issue)).flatten();
-            if guide.is_none() && step.is_none() && self.external_url.is_none() {
+            let steps = if issue.is_closed() { Vec::new() } else { next_steps(issue) };
+            if guide.is_none() && steps.is_empty() && self.external_url.is_none() {
                 continue;
             }
             let mut issue = IssueEvent::clone(issue);
-            if let Some((at, integration)) = step {
+            if !steps.is_empty() {
                 let command = command.map(|start| self.invocation.adapt_command(&format!("{start} {}", issue.episode)));
-                set_escalation(&mut issue, Some(Escalation { integration: integration.clone(), at, command }));
+                set_escalation(&mut issue, Some(Escalation { steps, command }));
             }
             if let Some(guide) = guide {
                 issue = issue.with_guide(guide.clone());
