@@ -12,8 +12,6 @@ use crate::internal::{ServerFigures, ServerMemory};
 const CURRENT: i64 = 300_000;
 /// The shares of a machine's memory that a server without a container limit reports as its limit.
 const USUAL_HEAP_SHARES: [f64; 2] = [1.0, 0.6];
-/// The share by which two totals of the same memory can differ.
-const TOLERANCE: f64 = 0.1;
 
 /// The last figures of a server.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -46,7 +44,8 @@ impl CoverageTracker {
     pub(super) fn observe_server(&mut self, node: &Resource, figures: &ServerFigures) {
         let ServerMemory { usage, process, heap_limit, is_limit_assumed, .. } = figures.memory;
         let is_alone = figures.is_fallback && is_limit_assumed && usage.is_none() && process.is_none();
-        self.update_server(node, |report| ServerReport { lone_heap_limit: heap_limit.filter(|_| is_alone), ..report });
+        let lone_heap_limit = if is_alone { heap_limit } else { None };
+        self.update_server(node, |report| ServerReport { lone_heap_limit, ..report });
     }
 
     /// Removes the figures of a server that has not responded.
@@ -88,7 +87,9 @@ impl Scope {
         let node = self.parts.get(&resource.without_part()).filter(|node| node.role != Role::Down)?;
         let server = &node.server.as_ref()?.0;
         let fits = |heap: f64, total: f64| {
-            USUAL_HEAP_SHARES.iter().any(|share| (heap - share * total).abs() <= share * total * TOLERANCE)
+            USUAL_HEAP_SHARES
+                .iter()
+                .any(|share| (heap - share * total).abs() <= share * total * ServerMemory::TOLERANCE)
         };
         let has_unknown_limit =
             server.lone_heap_limit.zip(node.memory_total).is_some_and(|(heap, total)| !fits(heap, total));

@@ -1,9 +1,17 @@
 //! Uses a server's own figures for the load, memory and volumes that the host source of its node does not measure.
 //!
-//! Only the detectors and the readings receive them, so the forwarded series stay those of the host source. Nothing is saved:
-//! after a start, the evidence of the open issues shows what they were about.
+//! A host source is more exact, so its samples count while they arrive. For such a node, the KurrentDB source sends
+//! [`ServerFigures`] instead of samples. [`Fallback::select`] turns them into samples in these cases:
+//!
+//! - The host source has stopped, or its first sample is overdue.
+//! - The host source does not measure the database volume, or the server's container.
+//!
+//! Only the detectors and the readings receive these samples, so the forwarded series stay those of the host source. Nothing is
+//! saved: after a start, the evidence of the open issues shows what they were about.
 
 mod memory;
+#[cfg(test)]
+mod tests;
 mod volumes;
 
 use std::time::Duration;
@@ -48,13 +56,26 @@ struct Node {
     /// The time of the first figures, until the host source has sent its first sample.
     waiting_since: Option<DateTime<Utc>>,
     figures: Freshness,
+    /// The last heap limit that the server has reported. It follows the memory of the machine.
     heap_limit: Option<f64>,
-    /// Whether that limit has changed while the host source was down.
+    /// Whether that limit has ever changed while the host source was down.
     may_be_resized: bool,
+    /// The load and the cores, as the host source measures them.
     load: Freshness,
     cores: Option<f64>,
     memory: Memory,
     volumes: Volumes,
+}
+
+/// The state of a node's host source since the start of the agent, or since the machine was resized.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Host {
+    /// It has sent nothing, but its first sample may still come. This lasts 30 s, or one and a half of its intervals.
+    Awaited,
+    /// It has sent nothing in that time, as when its node agent is stopped.
+    Overdue,
+    /// It has sent a sample. Each measurement has its own [`Freshness`], which shows whether it still arrives.
+    Seen,
 }
 
 /// The arrival times of a measurement.
@@ -71,12 +92,7 @@ struct Selection<'a> {
     ledger: &'a Ledger,
     now: DateTime<Utc>,
     first_timeout: TimeDelta,
-    /// Whether the first sample of the host source may still come.
-    is_waiting: bool,
-    /// Whether it has come.
-    has_host: bool,
     signals: Vec<Signal>,
-    /// The issues that nothing will measure again, each with the cause of its close.
     ended: Vec<(IssueEvent, &'static str)>,
 }
 
@@ -111,8 +127,8 @@ impl Fallback {
 
     /// Returns whether the server measures the volume of a gap. Each gap would restart the time above the threshold.
     pub fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
-        let node = self.nodes.get(&gap.without_part()).filter(|node| node.figures.is_current(now, CURRENT));
-        node.zip(gap.part.as_ref()).is_some_and(|(node, part)| node.volumes.is_selected(part))
+        let (Some(node), Some(volume)) = (self.nodes.get(&gap.without_part()), &gap.part) else { return false };
+        node.figures.is_current(now, CURRENT) && node.volumes.is_selected(volume)
     }
 
     /// Forgets the nodes of a retired resource.
@@ -133,59 +149,88 @@ impl Fallback {
         ledger: &Ledger,
         now: DateTime<Utc>,
     ) -> Selected {
-        let mut selection = Selection {
-            carrier,
-            ledger,
-            now,
-            first_timeout: self.first_timeout(&carrier.resource),
-            is_waiting: false,
-            has_host: false,
-            signals: Vec::new(),
-            ended: Vec::new(),
+        let resource = &carrier.resource;
+        let first_timeout = self.first_timeout(resource);
+        let mut selection = Selection { carrier, ledger, now, first_timeout, signals: Vec::new(), ended: Vec::new() };
+        let database_volumes = if figures.is_fallback {
+            self.nodes.entry(resource.clone()).or_insert_with(|| Node::new(now)).select(figures, &mut selection)
+        } else {
+            self.nodes.remove(resource);
+            select_without_host(figures, &mut selection)
         };
-        let database_volumes = self.select_figures(figures, &mut selection);
         Selected { signals: selection.signals, ended: selection.ended, database_volumes }
     }
+}
 
-    /// Selects the figures to use. Returns the names of the database volumes.
-    fn select_figures(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
-        let (resource, now) = (&selection.carrier.resource, selection.now);
-        if !figures.is_fallback {
-            self.nodes.remove(resource);
-            for part in [ServerMemory::CONTAINER, ServerMemory::MACHINE] {
-                selection.end(part, "The host source was removed. High usage is now reported for the node.");
-            }
-            for (path, _) in &figures.volumes {
-                let cause = "The host source was removed. High usage is now reported under the path of the volume.";
-                selection.end(&volumes::with_suffix(path), cause);
-            }
-            return figures.volumes.iter().map(|(path, _)| path.clone()).collect();
+/// Closes the issues of the parts that exist only next to a host source. Returns the names of the database volumes.
+///
+/// It selects no samples, because the KurrentDB source sends them itself for a node without a host source.
+fn select_without_host(figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
+    for part in [ServerMemory::CONTAINER, ServerMemory::MACHINE] {
+        selection.end(part, "The host source was removed. High usage is now reported for the node.");
+    }
+    for (path, _) in &figures.volumes {
+        let cause = "The host source was removed. High usage is now reported under the path of the volume.";
+        selection.end(&volumes::with_suffix(path), cause);
+    }
+    figures.volumes.iter().map(|(path, _)| path.clone()).collect()
+}
+
+impl Node {
+    fn new(now: DateTime<Utc>) -> Self {
+        Self { waiting_since: Some(now), ..Self::default() }
+    }
+
+    /// Selects the load, the memory and the volumes. Returns the names of the database volumes.
+    fn select(&mut self, figures: &ServerFigures, selection: &mut Selection<'_>) -> Vec<Name> {
+        if let Some(heap_limit) = figures.memory.heap_limit {
+            self.follow_resize(heap_limit, selection);
         }
-        let node =
-            self.nodes.entry(resource.clone()).or_insert_with(|| Node { waiting_since: Some(now), ..Node::default() });
-        let heap = figures.memory.heap_limit;
-        let former_heap = heap.and_then(|heap| node.heap_limit.replace(heap));
-        if former_heap.is_some() && former_heap != heap && !selection.is_current(&node.memory.used) {
-            (node.may_be_resized, node.cores, node.memory.total) = (true, None, None);
-            node.waiting_since = Some(now);
+        self.figures.renew(selection.now);
+        let host = self.host(selection);
+        self.select_load(figures, host, selection);
+        self.memory.select(&figures.memory, host, selection);
+        self.volumes.select(&figures.volumes, host, selection)
+    }
+
+    /// Forgets the size of the machine if the heap limit has changed while the host source was down.
+    fn follow_resize(&mut self, heap_limit: f64, selection: &Selection<'_>) {
+        let has_changed = self.heap_limit.is_some_and(|former| former.total_cmp(&heap_limit).is_ne());
+        self.heap_limit = Some(heap_limit);
+        if has_changed && !selection.is_current(&self.memory.used) {
+            self.may_be_resized = true;
+            self.cores = None;
+            self.memory.total = None;
+            self.waiting_since = Some(selection.now);
         }
-        node.figures.renew(now);
-        selection.has_host = node.waiting_since.is_none();
-        selection.is_waiting = node.waiting_since.is_some_and(|since| (now - since).abs() < selection.first_timeout);
-        if !selection.is_waiting && (node.cores.is_none() || !selection.is_current(&node.load)) {
-            let cores =
-                node.cores.or_else(|| evidence(selection.issue("core-load", None)?, system::CORES)).or(figures.cores);
-            for (name, value) in
-                [(system::CORES, cores)].into_iter().chain(ServerFigures::LOAD.into_iter().zip(figures.load))
-            {
-                // Without cores, the detector would divide by those of the former machine.
-                if let Some(value) = value.filter(|_| cores.is_some() || !node.may_be_resized) {
-                    selection.add(name, None, value, "1");
-                }
+    }
+
+    fn host(&self, selection: &Selection<'_>) -> Host {
+        match self.waiting_since {
+            Some(since) if (selection.now - since).abs() < selection.first_timeout => Host::Awaited,
+            Some(_) => Host::Overdue,
+            None => Host::Seen,
+        }
+    }
+
+    /// Selects the server's load, unless the host source is awaited or measures both the load and the cores.
+    fn select_load(&self, figures: &ServerFigures, host: Host, selection: &mut Selection<'_>) {
+        let is_measured = self.cores.is_some() && selection.is_current(&self.load);
+        if host == Host::Awaited || is_measured {
+            return;
+        }
+        let of_open_issue = || evidence(selection.issue("core-load", None)?, system::CORES);
+        match self.cores.or_else(of_open_issue).or(figures.cores) {
+            Some(cores) => selection.add(system::CORES, None, cores, "1"),
+            // The detector would divide the load by the cores of the former machine.
+            None if self.may_be_resized => return,
+            None => {}
+        }
+        for (name, load) in ServerFigures::LOAD.into_iter().zip(figures.load) {
+            if let Some(load) = load {
+                selection.add(name, None, load, "1");
             }
         }
-        node.memory.select(&figures.memory, selection);
-        node.volumes.select(&figures.volumes, selection)
     }
 }
 
@@ -196,6 +241,7 @@ impl Freshness {
         }
     }
 
+    /// Returns whether the last arrival is at most 30 s old, or one and a half intervals of a slower source.
     fn is_current(&self, now: DateTime<Utc>, first_timeout: TimeDelta) -> bool {
         let least = if self.cadence.interval().is_some() { CURRENT } else { first_timeout };
         self.at.is_some_and(|at| (now - at).num_milliseconds().abs() <= self.cadence.timeout(least.num_milliseconds()))
@@ -211,6 +257,7 @@ impl<'a> Selection<'a> {
         Resource { part: part.map(Name::from), ..self.carrier.resource.clone() }
     }
 
+    /// Selects a sample of the node, or of one of its parts.
     fn add(&mut self, name: &str, part: Option<&str>, value: f64, unit: &str) {
         self.signals.extend(Sample::new(name, self.resource(part), value, unit, self.carrier.at).map(Signal::from));
     }

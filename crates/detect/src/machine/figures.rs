@@ -48,6 +48,8 @@ impl ServerMemory {
     pub const CONTAINER: &str = "container";
     /// The part of a node for the machine, if a host source measures only its own control group.
     pub const MACHINE: &str = "machine";
+    /// The share of the memory by which two figures for the same memory can differ.
+    pub(crate) const TOLERANCE: f64 = 0.1;
 }
 
 /// The usage of a volume or of memory.

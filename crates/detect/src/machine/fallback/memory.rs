@@ -1,22 +1,30 @@
 //! Selects the memory figures of a server that the host source does not measure.
+//!
+//! A node has one `memory-usage` issue for the memory that its host source measures. If the server has other memory, that is an
+//! additional *part* of the node, with its own issue.
+//!
+//! | the server runs | the host source runs | [`Layout`] | additional part | figure of the node while the host source is down |
+//! |---|---|---|---|---|
+//! | on the machine | on the machine | `Same` | none | the machine's |
+//! | in a container | in that container, or one of its size | `Same` | none | the server's own |
+//! | in a container | on the machine | `ServerInContainer` | `container` | the machine's |
+//! | on the machine | in a smaller container | `HostSourceInContainer` | `machine` | none |
+//!
+//! *The machine's* figure is the host source's total minus the free memory that the server reports. *The server's own* is
+//! [`ServerMemory::usage`], which counts for a node without a host source. [`Memory::replacement`] has the exceptions.
+
+mod setup;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::system;
 
-use super::{Freshness, Selection, evidence};
+use self::setup::{Layout, Limit};
+use super::{Freshness, Host, Selection, evidence};
 use crate::machine::{ServerMemory, Usage};
 
 const KIND: &str = "memory-usage";
-/// The share by which two totals of the same memory can differ.
-const TOLERANCE: f64 = 0.1;
 /// The share of the memory by which the server's usage can be below that of the host source, and still confirm it.
 const AGREEMENT: f64 = 0.02;
-/// The share of a machine's memory that Kurrent recommends as the heap limit.
-const RECOMMENDED_HEAP: std::ops::Range<f64> = 0.595..0.605;
-/// The same, if it was computed from the advertised memory. The kernel reports a few percent less.
-const NOMINAL_HEAP: std::ops::Range<f64> = 0.595..0.65;
-/// The bytes to which the kernel rounds a limit.
-const PAGE: f64 = 4096.0;
 
 /// The memory as the host source measures it.
 #[derive(Debug, Default)]
@@ -37,93 +45,99 @@ impl Memory {
         self.new_used = Some(used);
     }
 
-    pub(super) fn select(&mut self, server: &ServerMemory, selection: &mut Selection<'_>) {
+    pub(super) fn select(&mut self, server: &ServerMemory, host: Host, selection: &mut Selection<'_>) {
         if let Some((used, process)) = self.new_used.take().zip(server.process) {
-            self.has_mapped_files = process.used > used + process.size * TOLERANCE;
+            self.has_mapped_files = is_clearly_above(process, used);
         }
+        // After a start without the host source, an open issue still has its total.
         let total = self.total.or_else(|| evidence(selection.issue(KIND, None)?, system::MEMORY_TOTAL));
-        let differs = |size: f64| total.is_some_and(|total| (size - total).abs() > total * TOLERANCE);
-        let is_heap_only = server.is_limit_assumed && has_own_heap_limit(server, total);
-        let is_limited = server.is_limited && !is_heap_only;
-        let is_alone = total.is_none() && !selection.is_waiting && !server.is_limit_assumed;
-        let is_container = is_limited && server.process.is_some_and(|process| is_alone || differs(process.size));
-        let is_larger = !is_limited && server.heap_limit > total && server.heap_limit.is_some_and(differs);
-        // With its own heap limit, the size of the container that it resembles is the best estimate of the machine's.
-        let estimate = server.process.filter(|_| server.is_limited && is_heap_only).map(|process| process.size);
-        let with_size = |size: f64| server.free.map(|free| Usage { used: (size - free).max(0.0), size });
-        let larger = estimate.map_or(server.usage, with_size);
-        let has_container = select_part(ServerMemory::CONTAINER, server.process, is_container, server, selection);
-        let has_part = select_part(ServerMemory::MACHINE, larger, is_larger, server, selection) || has_container;
-        if selection.is_waiting || is_larger || selection.is_current(&self.used) {
-            self.is_replaced = false;
-            return;
-        }
-        // The host source's total is more reliable than a configured one, and newer servers report none.
-        let machine = total
-            .or(estimate)
-            .and_then(with_size)
-            .filter(|usage| usage.used > 0.0 && (has_part || !is_limited || self.has_mapped_files));
-        let own = server.usage.filter(|_| !has_part && is_limited == server.is_limited);
-        if let Some(usage) = machine.or(own) {
-            self.replace(usage, selection);
+        let limit = Limit::of(server, total);
+        let layout = Layout::of(server, limit, total, host);
+        let has_part = select_parts(server, limit, layout, selection);
+        let usage = self.replacement(server, limit, total, has_part);
+
+        let is_up_to_host = host == Host::Awaited || selection.is_current(&self.used);
+        match usage {
+            _ if is_up_to_host => self.is_replaced = false,
+            // The server's figures show nothing about the container of the host source.
+            _ if layout == Layout::HostSourceInContainer => self.is_replaced = false,
+            Some(usage) => self.replace(usage, selection),
+            None => {}
         }
     }
 
-    /// Uses the server's figures for the node, unless they would resolve a problem that they have never shown.
+    /// Returns the server's figure for the memory that the host source measures. `total` is the size of that memory.
+    fn replacement(&self, server: &ServerMemory, limit: Limit, total: Option<f64>, has_part: bool) -> Option<Usage> {
+        // The host source's total is more reliable than a configured one, and newer servers report none.
+        let size = total.or(limit.estimated_total());
+        let machine = size.and_then(|size| machine_usage(server, size)).filter(|usage| usage.used > 0.0);
+        match limit {
+            // The part already has the server's own figure, which would open a second issue.
+            _ if has_part => machine,
+            // The server's own figure describes a container that does not exist.
+            Limit::HeapOnly { .. } => machine,
+            Limit::Container if !self.has_mapped_files => server.usage,
+            Limit::Container | Limit::None => machine.or(server.usage),
+        }
+    }
+
+    /// Uses the server's figure for the node, unless it would resolve a problem that it has never shown.
     ///
     /// The host source may have measured other memory, such as a container's.
     fn replace(&mut self, usage: Usage, selection: &mut Selection<'_>) {
-        let reported = selection
+        let share_in_issue = selection
             .issue(KIND, None)
             .and_then(|issue| Some(evidence(issue, system::MEMORY_USED)? / evidence(issue, system::MEMORY_TOTAL)?));
-        self.is_replaced |= reported.is_none_or(|share| usage.used / usage.size >= share - AGREEMENT);
-        add(selection, None, self.is_replaced.then_some(usage));
+        if share_in_issue.is_none_or(|share| usage.used / usage.size >= share - AGREEMENT) {
+            self.is_replaced = true;
+        }
+        if self.is_replaced {
+            add(selection, None, usage);
+        }
     }
 }
 
-/// Measures a part while it is needed or has an open issue. Returns whether it does.
-fn select_part(
-    part: &str,
-    usage: Option<Usage>,
-    is_needed: bool,
-    server: &ServerMemory,
-    selection: &mut Selection<'_>,
-) -> bool {
-    let is_open = selection.issue(KIND, Some(part)).is_some();
-    if is_open && usage.is_none() && server.heap_limit.is_some() {
-        selection.end(part, "The limit is no longer known. To monitor this memory, set `physical_memory`.");
-        return false;
-    }
-    let is_measured = is_needed || is_open;
-    add(selection, Some(part), usage.filter(|_| is_measured));
-    is_measured
+/// Returns whether a figure of the server is higher than the host source's `used` bytes, by more than 10 % of the memory.
+fn is_clearly_above(usage: Usage, used: f64) -> bool {
+    usage.used > used + usage.size * ServerMemory::TOLERANCE
 }
 
-/// Returns whether the heap limit was configured, and is not derived from a container's limit. The server reports both alike.
-///
-/// People choose round numbers, so the round one of the two limits is the configured one. In doubt, it is the container's.
-fn has_own_heap_limit(server: &ServerMemory, total: Option<f64>) -> bool {
-    let Some((heap, container)) = server.heap_limit.zip(server.process) else { return false };
-    // A smaller total is the limit of the host source itself.
-    let total = total.filter(|total| *total >= heap);
-    let is_multiple = |bytes: f64, unit: f64| (bytes - (bytes / unit).round() * unit).abs() <= PAGE;
-    let units = [Some(1e6), Some(1024.0 * 1024.0), total.map(|total| total / 100.0)];
-    let is_round = |bytes| units.into_iter().flatten().any(|unit| is_multiple(bytes, unit));
-    match total.map(|total| heap / total) {
-        Some(share) if is_round(container.size) => RECOMMENDED_HEAP.contains(&share),
-        Some(share) => NOMINAL_HEAP.contains(&share) || is_round(heap),
-        // Any heap limit can be a percentage of the unknown total.
-        None => !is_round(container.size),
-    }
+/// Returns the usage of a machine with `size` bytes; `None` if the server reports no free memory.
+fn machine_usage(server: &ServerMemory, size: f64) -> Option<Usage> {
+    server.free.map(|free| Usage { used: (size - free).max(0.0), size })
 }
 
-fn add(selection: &mut Selection<'_>, part: Option<&str>, usage: Option<Usage>) {
-    let Some(usage) = usage else { return };
-    for (name, bytes) in [
-        (system::MEMORY_TOTAL, usage.size),
-        (system::MEMORY_USED, usage.used),
-        ("system.memory.available", usage.free()),
-    ] {
-        selection.add(name, part, bytes, "By");
+/// Measures the additional parts. Returns whether the node has one.
+fn select_parts(server: &ServerMemory, limit: Limit, layout: Layout, selection: &mut Selection<'_>) -> bool {
+    let machine = limit.estimated_total().map_or(server.usage, |size| machine_usage(server, size));
+    let parts = [
+        (ServerMemory::CONTAINER, server.process, Layout::ServerInContainer),
+        (ServerMemory::MACHINE, machine, Layout::HostSourceInContainer),
+    ];
+    let mut has_part = false;
+    for (part, usage, needed_in) in parts {
+        let has_issue = selection.issue(KIND, Some(part)).is_some();
+        // A part with an issue is measured in any layout, so that the issue can close.
+        if layout != needed_in && !has_issue {
+            continue;
+        }
+        match usage {
+            Some(usage) => {
+                add(selection, Some(part), usage);
+                has_part = true;
+            }
+            // The server still reports its memory, but no total, as after an upgrade to 25.1.
+            None if has_issue && server.heap_limit.is_some() => {
+                selection.end(part, "The limit is no longer known. To monitor this memory, set `physical_memory`.");
+            }
+            None => has_part = true,
+        }
     }
+    has_part
+}
+
+fn add(selection: &mut Selection<'_>, part: Option<&str>, usage: Usage) {
+    selection.add(system::MEMORY_TOTAL, part, usage.size, "By");
+    selection.add(system::MEMORY_USED, part, usage.used, "By");
+    selection.add("system.memory.available", part, usage.free(), "By");
 }

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Part, system};
 use tidegate_event::{IssueEvent, Name, Sample, Signal};
 
-use super::{FORGET_AFTER, Freshness, Selection, evidence};
+use super::{FORGET_AFTER, Freshness, Host, Selection, evidence};
 use crate::DiskFullSoon;
 use crate::kinds::metrics::INODE_USAGE;
 use crate::machine::Usage;
@@ -19,10 +19,12 @@ const MAX_DISTANCE: f64 = 0.05;
 /// The host source's size of a volume, as a share of the server's. Only the server counts the reserved blocks.
 const SAME_SIZE: std::ops::RangeInclusive<f64> = 0.8..=1.01;
 
+/// The volumes of the host source, by their path.
+type HostVolumes = BTreeMap<Name, HostVolume>;
+
 #[derive(Debug, Default)]
 pub(super) struct Volumes {
-    /// By the host source's path.
-    host: BTreeMap<Name, HostVolume>,
+    host: HostVolumes,
     /// By the server's path.
     server: BTreeMap<Name, ServerVolume>,
 }
@@ -65,29 +67,45 @@ impl Volumes {
     }
 
     /// Selects the reported volumes that the host source does not measure now. Returns the names of all.
-    pub(super) fn select(&mut self, reported: &[(Name, Usage)], selection: &mut Selection<'_>) -> Vec<Name> {
-        let is_replaced = |path: &Name| !reported.is_empty() && reported.iter().all(|(other, _)| other != path);
-        for (_, former) in self.server.extract_if(.., |path, _| is_replaced(path)) {
-            if former.twin.as_ref() != Some(&former.name) {
-                selection.end(&former.name, "The server now reports another volume.");
-            }
-        }
-        for volume in self.server.values().filter(|volume| reported.is_empty() && !self.host.contains_key(&volume.name))
-        {
-            let why = "the server no longer reports its disk".to_owned();
-            selection.signals.push(Signal::Gap { resource: selection.resource(Some(&volume.name)), why });
+    pub(super) fn select(
+        &mut self,
+        reported: &[(Name, Usage)],
+        host: Host,
+        selection: &mut Selection<'_>,
+    ) -> Vec<Name> {
+        if reported.is_empty() {
+            self.add_gaps(selection);
+        } else {
+            self.remove_others(reported, selection);
         }
         for (path, usage) in reported {
             let volume = self.server.entry(path.clone()).or_insert_with(|| ServerVolume::new(path, *usage, selection));
             volume.pair(path, *usage, &self.host);
-            volume.rename(path, &self.host, selection);
-            volume.select(*usage, &self.host, selection);
+            volume.rename(path, &self.host, host, selection);
+            volume.select(*usage, &self.host, host, selection);
         }
         self.host.retain(|_, volume| {
             volume.is_new = false;
             volume.freshness.at.is_none_or(|at| selection.now - at <= FORGET_AFTER)
         });
         self.server.values().map(|volume| volume.name.clone()).collect()
+    }
+
+    /// Reports missing data for the volumes that only the server has measured.
+    fn add_gaps(&self, selection: &mut Selection<'_>) {
+        for volume in self.server.values().filter(|volume| !self.host.contains_key(&volume.name)) {
+            let why = "the server no longer reports its disk".to_owned();
+            selection.signals.push(Signal::Gap { resource: selection.resource(Some(&volume.name)), why });
+        }
+    }
+
+    /// Forgets the server's former volumes. Closes their issues, unless the host source measures them under the same name.
+    fn remove_others(&mut self, reported: &[(Name, Usage)], selection: &mut Selection<'_>) {
+        for (_, former) in self.server.extract_if(.., |path, _| reported.iter().all(|(other, _)| other != path)) {
+            if former.twin.as_ref() != Some(&former.name) {
+                selection.end(&former.name, "The server now reports another volume.");
+            }
+        }
     }
 }
 
@@ -118,38 +136,42 @@ impl ServerVolume {
     }
 
     /// Compares it with the new measurements of the host source.
-    fn pair(&mut self, path: &Name, usage: Usage, host: &BTreeMap<Name, HostVolume>) {
-        let measured = || host.iter().filter(|(_, volume)| volume.is_new).map(|(name, volume)| (name, volume.usage));
+    fn pair(&mut self, path: &Name, usage: Usage, of_host: &HostVolumes) {
+        let measured = || of_host.iter().filter(|(_, volume)| volume.is_new).map(|(name, volume)| (name, volume.usage));
         let near = measured().filter(|(_, other)| (usage.free() - other.free()).abs() <= usage.size * MAX_DISTANCE);
         if let Some((name, other)) = find_twin(path, usage, near) {
-            (self.twin, self.mismatches, self.reserved) = (Some(name.clone()), 0, usage.size - other.size);
+            self.twin = Some(name.clone());
+            self.mismatches = 0;
+            self.reserved = usage.size - other.size;
         } else if measured().any(|(name, _)| self.twin.as_ref() == Some(name)) {
             self.mismatches += 1;
             if self.mismatches >= MISMATCHES {
-                (self.twin, self.reserved) = (None, 0.0);
+                self.twin = None;
+                self.reserved = 0.0;
             }
         }
     }
 
     /// Chooses its name. That stays while it has an issue that the host source does not measure.
-    fn rename(&mut self, path: &Name, host: &BTreeMap<Name, HostVolume>, selection: &Selection<'_>) {
+    fn rename(&mut self, path: &Name, of_host: &HostVolumes, host: Host, selection: &Selection<'_>) {
         let has_issue = |name: &str| issues(name, selection).next().is_some();
-        if !host.contains_key(&self.name) && has_issue(&self.name) {
+        if !of_host.contains_key(&self.name) && has_issue(&self.name) {
             return;
         }
         self.name = match &self.twin {
             Some(twin) => twin.clone(),
             // While the host source is down, an issue at that path may be about one of its volumes.
-            None if host.contains_key(path) || (!selection.has_host && has_issue(path)) => with_suffix(path),
+            None if of_host.contains_key(path) || (host != Host::Seen && has_issue(path)) => with_suffix(path),
             None => path.clone(),
         };
     }
 
-    fn select(&mut self, usage: Usage, host: &BTreeMap<Name, HostVolume>, selection: &mut Selection<'_>) {
-        let is_measured = host.get(&self.name).is_some_and(|volume| selection.is_current(&volume.freshness));
+    /// Selects its figures unless the host source measures it. While that is awaited, only a volume with an issue is due.
+    fn select(&mut self, usage: Usage, of_host: &HostVolumes, host: Host, selection: &mut Selection<'_>) {
+        let is_measured = of_host.get(&self.name).is_some_and(|volume| selection.is_current(&volume.freshness));
         // The server reports no inodes, so its figures would resolve such an issue.
         let lacks_inodes = || issues(&self.name, selection).any(|issue| evidence(issue, INODE_USAGE).is_some());
-        let is_due = !selection.is_waiting || issues(&self.name, selection).next().is_some();
+        let is_due = host != Host::Awaited || issues(&self.name, selection).next().is_some();
         self.is_selected = !is_measured && is_due && !lacks_inodes();
         if self.is_selected {
             selection.add(system::VOLUME_SIZE, Some(&self.name), usage.size - self.reserved, "By");
