@@ -1,16 +1,39 @@
 //! The rule for a persistent subscription: it has messages, and acknowledges none. Times are in milliseconds.
 //!
 //! The server counts no acknowledgements, and a delivery is no progress, because messages are repeated. So the rule compares
-//! the buffers in the details of the group. The source reads those only if the metrics leave a doubt.
+//! the buffers in the details of the group. The source reads those only if the metrics leave a doubt. Without them, a new
+//! checkpoint or an emptied consumer counts as progress.
+//!
+//! [`Progress::add`] processes a round in three steps:
+//! 1. It checks whether the metrics show progress.
+//! 2. It compares new details with the last ones. The result is a [`Comparison`].
+//! 3. It starts or stops the timers, by the [`Evidence`] of work.
+//!
+//! In this example, a handler throws for each message until it is fixed in round 9. The group is behind its stream.
+//!
+//! | round | time | delivered | unfinished | checkpoint | comparison | waiting since |
+//! |---|---|---|---|---|---|---|
+//! | 0 | 0 s | 100 | 510 | 100 | `First` | 0 s |
+//! | 1 to 3 | 15 to 45 s | 250 to 550 | 510 | 100 | `TooSoon` | 0 s |
+//! | 4 | 60 s | 700 | 510 | 100 | `Overdue`: 600 deliveries, and no checkpoint | 0 s |
+//! | 8 | 120 s | 1,300 | 510 | 100 | `Overdue` | 0 s |
+//! | 9 | 135 s | 1,450 | 510 | 250 | `First`: the checkpoint is progress, and discards the last details | 135 s |
+//!
+//! From round 4 to 8, [`Progress::stalled_since`] returns 0 s for each delay that has passed.
+
+mod comparison;
+mod evidence;
+#[cfg(test)]
+mod tests;
 
 use serde::{Deserialize, Serialize};
 
+use self::comparison::{COMPARE_AFTER_ROUNDS, COMPARE_AFTER_TIME, Comparison, Last, checkpoint_after};
+use self::evidence::{Evidence, has_finished_all};
 use super::parking::{Counts, Parking};
 use super::round::SubscriptionRound;
 use crate::consumer_reading::{Checkpoints, Details, GroupDetails, MIN_CHECKPOINT};
 
-/// The rounds, or else the time, between two compared details. The parked count lags for up to a minute.
-const COMPARE_AFTER: (u32, i64) = (4, 55_000);
 /// The time after which the server repeats a message by default.
 const DEFAULT_TIMEOUT: f64 = 30_000.0;
 /// The parked messages in a row that make a stall. Fewer may just be bad messages.
@@ -36,17 +59,6 @@ pub(super) struct Progress {
     has_details: bool,
     /// Boxed, because most groups have neither unfinished nor parked messages.
     last: Option<Box<Last>>,
-}
-
-/// The details with which the next ones are compared.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Last {
-    details: GroupDetails,
-    at: i64,
-    /// The rounds since then.
-    age: u32,
-    /// Whether a healthy group would have shown progress in them; `None` if they were not compared, or have shown it.
-    is_overdue: Option<bool>,
 }
 
 /// The progress in a round.
@@ -76,31 +88,39 @@ impl Progress {
         self.skipped += pause.max(0);
     }
 
+    /// Adds a round, and returns its progress.
     pub(super) fn add(&mut self, round: &SubscriptionRound) -> Step {
         self.record_work();
         self.count(round);
         let has_checkpoint = self.checkpoints.add(&round.current, &round.known);
         // The source leaves out the 0 that a new leader reports until it has counted the parked messages.
-        if round.current.parked.is_none() && round.latest.parked > Some(0.0) {
+        if round.current.parked.is_none() && round.latest.parked.is_some_and(|parked| parked > 0.0) {
             return Step { has_checkpoint: false, has_finished: false, is_drained: false };
         }
-        let (mut has_finished, mut is_drained) = (self.metrics_show_progress(round, has_checkpoint), false);
-        if has_finished {
+        let has_finished = self.metrics_show_progress(round, has_checkpoint);
+        let mut step = Step { has_checkpoint, has_finished, is_drained: false };
+        if step.has_finished {
             self.last = None;
             self.parking.restart(None);
         }
         match &round.details {
             Some(Details::Read(details)) => {
-                has_finished |= self.compare(details, round);
-                is_drained = details.is_drained();
+                step.has_finished |= self.add_details(details, round.at).has_finished();
+                step.is_drained = details.is_drained();
             }
             Some(Details::Unread | Details::Missed) => self.has_details = true,
-            Some(Details::Failed) => (self.has_details, self.last) = (false, None),
+            Some(Details::Failed) => {
+                self.has_details = false;
+                self.last = None;
+            }
             None => {}
         }
-        has_finished |= !self.has_details && has_finished_all(round);
-        self.parking.unacknowledged.take_if(|_| has_finished);
-        let step = Step { has_checkpoint, has_finished, is_drained };
+        if !self.has_details && has_finished_all(round) {
+            step.has_finished = true;
+        }
+        if step.has_finished {
+            self.parking.unacknowledged = None;
+        }
         self.update_times(round, step);
         step
     }
@@ -124,17 +144,21 @@ impl Progress {
     pub(super) fn is_inconclusive(&self, at: i64) -> bool {
         let job = self.waiting_since.zip(self.details());
         job.is_some_and(|(since, details)| is_long_job(details, at - since))
-            || self.idle_for(at) > Some(2 * COMPARE_AFTER.1)
+            || self.idle_for(at).is_some_and(|idle| idle > 2 * COMPARE_AFTER_TIME)
     }
 
     /// Returns the time since it has parked its last message, if it has had none since.
     pub(super) fn idle_for(&self, at: i64) -> Option<i64> {
-        self.parking.times.filter(|_| self.waiting_since.is_none()).map(|[_, last]| at - last)
+        match (self.parking.times, self.waiting_since) {
+            (Some([_, last]), None) => Some(at - last),
+            _ => None,
+        }
     }
 
     /// Returns whether a drained group may have parked all of its last messages.
     pub(super) fn may_have_parked(&self) -> bool {
-        self.details().is_some_and(|last| last.parked > 0 && Some(last.parked as f64) >= self.parking.unacknowledged)
+        let parked = self.details().map_or(0, |details| details.parked);
+        parked > 0 && self.parking.unacknowledged.is_none_or(|unacknowledged| parked as f64 >= unacknowledged)
     }
 
     /// Returns the time of the last delivery that has led to no progress.
@@ -152,12 +176,14 @@ impl Progress {
         self.last.as_ref().map(|last| &last.details)
     }
 
+    /// Remembers how many messages the last details had, before those are discarded.
     fn record_work(&mut self) {
         if let Some(details) = self.details().filter(|details| details.unfinished() > 0) {
             self.parking.unacknowledged = Some(details.unacknowledged() as f64);
         }
     }
 
+    /// Adds the deliveries, the new events and the parked messages of a round.
     fn count(&mut self, round: &SubscriptionRound) {
         let deliveries = round.current.further_deliveries(&round.known);
         self.deliveries = if round.has_restarted() { 0.0 } else { self.deliveries + deliveries };
@@ -169,9 +195,13 @@ impl Progress {
             last.age = last.age.saturating_add(1);
         }
         // Old details of a drained group show less than the metrics.
-        self.last.take_if(|last| last.details.is_drained() && last.age > 2 * COMPARE_AFTER.0);
-        if self.last.is_none() && (round.has_restarted() || !self.has_parked()) {
-            self.parking.restart(Counts::of_metrics(&round.known).filter(|_| !round.has_restarted()));
+        self.last.take_if(|last| last.details.is_drained() && last.age > 2 * COMPARE_AFTER_ROUNDS);
+        if self.last.is_none() {
+            if round.has_restarted() {
+                self.parking.restart(None);
+            } else if !self.has_parked() {
+                self.parking.restart(Counts::of_metrics(&round.known));
+            }
         }
         self.parking.add(round);
     }
@@ -181,7 +211,7 @@ impl Progress {
         let acknowledges = || Counts::of_metrics(&round.current).is_some_and(|now| self.acknowledges(now));
         match &self.last {
             _ if !self.has_parked() => has_checkpoint,
-            Some(last) => has_checkpoint && last.age > COMPARE_AFTER.0,
+            Some(last) => has_checkpoint && last.age > COMPARE_AFTER_ROUNDS,
             None => has_checkpoint || (has_finished_all(round) && acknowledges()),
         }
     }
@@ -190,81 +220,107 @@ impl Progress {
         self.parking.first.is_some_and(|first| now.acknowledges_since(first, self.checkpoints.attempts()))
     }
 
-    /// Adds details. Returns whether they show that a message has finished.
-    fn compare(&mut self, details: &GroupDetails, round: &SubscriptionRound) -> bool {
+    /// Compares details with the last ones, and applies the result.
+    fn add_details(&mut self, details: &GroupDetails, at: i64) -> Comparison {
         self.has_details = true;
         self.checkpoints.configure(details);
-        let (now, at) = (Counts::of_details(details), round.at);
-        let first = *self.parking.first.get_or_insert(now);
-        let acknowledges = self.acknowledges(now);
-        let checkpoint_after = details.min_checkpoint.saturating_add(details.in_flight) as f64;
-        let mut has_finished = details.is_drained() && acknowledges;
-        let mut is_overdue = None;
-        match self.last.as_deref() {
-            // Until now, each delivery may have been progress.
-            None if self.deliveries <= checkpoint_after => {
-                self.waiting_since = self.waiting_since.max(self.delivered_at);
+        let first = *self.parking.first.get_or_insert(Counts::of_details(details));
+        let comparison = Comparison::of(details, at, self.last.as_deref(), first, self.checkpoints.attempts());
+        self.apply(comparison, details, at);
+        comparison
+    }
+
+    fn apply(&mut self, comparison: Comparison, details: &GroupDetails, at: i64) {
+        let now = Counts::of_details(details);
+        match comparison {
+            Comparison::TooSoon => return,
+            Comparison::First { .. } => {
+                // Until now, each delivery may have been progress, unless they were enough for a checkpoint.
+                if let Some(delivered_at) = self.delivered_at
+                    && self.deliveries <= checkpoint_after(details)
+                {
+                    self.waiting_since = Some(self.waiting_since.map_or(delivered_at, |since| since.max(delivered_at)));
+                }
             }
-            None => {}
-            Some(last) if details.is_reloaded_since(&last.details) => {
-                (has_finished, self.parking.first) = (false, Some(now));
+            // The counters have started again. The timers go on, because a reload is no progress.
+            Comparison::Reloaded => self.parking.first = Some(now),
+            Comparison::Finished | Comparison::Overdue | Comparison::MayBeWorking => {
+                if details.unfinished() == 0 {
+                    self.waiting_since = None;
+                }
             }
-            Some(last) if details.is_drained() || last.age >= COMPARE_AFTER.0 || at - last.at >= COMPARE_AFTER.1 => {
-                let before = &last.details;
-                let acknowledges = acknowledges && !details.has_kept_all_events_since(before);
-                let has_checkpoint = details.checkpoint > before.checkpoint && !now.has_passed_only_parked_since(first);
-                has_finished |= details.has_finished_since(before) || (acknowledges && has_checkpoint);
-                // A healthy group can keep its buffer full. Only its next checkpoint then shows progress.
-                let is_refilled = !details.is_live || details.last_event > before.last_event;
-                let may_work = details.delivered > before.delivered && acknowledges && is_refilled;
-                is_overdue = (!has_finished).then_some(!may_work || now.ended_since(first) > checkpoint_after);
-                self.waiting_since = self.waiting_since.filter(|_| details.unfinished() > 0);
-            }
-            Some(_) => return false,
         }
-        if has_finished {
+        if comparison.has_finished() {
             self.parking.restart(Some(now));
         }
         let is_needed = !details.is_drained() || details.parked > 0;
-        self.last = is_needed.then(|| Box::new(Last { details: *details, at, age: 0, is_overdue }));
-        has_finished
+        self.last = is_needed.then(|| Box::new(Last::new(*details, at, comparison)));
     }
 
     fn update_times(&mut self, round: &SubscriptionRound, step: Step) {
-        self.has_input &= !step.has_finished && !step.is_drained;
-        let unfinished = self.details().filter(|details| !details.is_drained()).map(GroupDetails::unfinished);
-        let by_metrics = self.has_input || round.in_flight() > 0.0 || round.current.has_abandoned_backlog();
-        let has_work = !step.is_drained && unfinished.map_or(by_metrics, |count| count > 0);
-        let is_idle = step.is_drained || unfinished.map_or_else(|| has_finished_all(round), |count| count == 0);
-        let parks = self.has_parked();
-        // A consumer that subscribes again after each error can be gone at each scrape.
-        let may_throw = !is_idle && round.delivered() > 0.0;
-        self.busy_since = self.busy_since().filter(|_| !step.has_finished && (parks || !is_idle));
-        self.busy_since = self.busy_since.or((has_work || parks || may_throw).then_some(round.at));
+        if step.has_finished || step.is_drained {
+            self.has_input = false;
+        }
+        let evidence = match self.details() {
+            _ if step.is_drained => Evidence::Drained,
+            Some(details) if !details.is_drained() => Evidence::Unfinished(details.unfinished()),
+            _ => Evidence::of_metrics(round, self.has_input),
+        };
+        self.update_busy_since(round, evidence, step.has_finished);
+        self.update_waiting_since(round.at, evidence, step.has_finished);
+    }
 
-        self.waiting_since.take_if(|_| step.has_finished || step.is_drained || (unfinished.is_none() && !has_work));
-        if self.waiting_since.is_none() {
-            (self.deliveries, self.delivered_at) = (0.0, None);
-            self.skipped = if self.has_parked() { self.skipped } else { 0 };
-            self.waiting_since = has_work.then_some(round.at);
+    /// Stops the timer at progress or without work. Then starts it, if it stands and there is any sign of work.
+    fn update_busy_since(&mut self, round: &SubscriptionRound, evidence: Evidence, has_finished: bool) {
+        let has_ended = has_finished || (evidence.is_idle() && !self.has_parked());
+        self.busy_since = if has_ended { None } else { self.busy_since() };
+        // A consumer that subscribes again after each error can be gone at each scrape.
+        let may_throw = !evidence.is_idle() && round.delivered() > 0.0;
+        if self.busy_since.is_none() && (evidence.has_work() || self.has_parked() || may_throw) {
+            self.busy_since = Some(round.at);
+        }
+    }
+
+    /// Stops the timer at progress or without work. Then starts it, if it stands and messages wait.
+    fn update_waiting_since(&mut self, at: i64, evidence: Evidence, has_finished: bool) {
+        let has_ended = match evidence {
+            _ if has_finished => true,
+            Evidence::Drained => true,
+            // With a count of 0, only a comparison stops the timer.
+            Evidence::Unfinished(_) => false,
+            Evidence::OnlyMetrics { has_work, .. } => !has_work,
+        };
+        if has_ended || self.waiting_since.is_none() {
+            self.waiting_since = evidence.has_work().then_some(at);
+            self.deliveries = 0.0;
+            self.delivered_at = None;
+            if !self.has_parked() {
+                self.skipped = 0;
+            }
         }
     }
 
     /// Returns since when messages have waited, if that has lasted for `delay`.
     fn waits_since(&self, round: &SubscriptionRound, delay: i64) -> Option<i64> {
-        let mut since = self.waiting_since?;
-        if self.has_details {
-            let Last { details, is_overdue, .. } = self.current()?;
-            if !is_overdue.unwrap_or(round.current.is_abandoned())
-                || details.unfinished() == 0
-                || is_long_job(details, round.at - since)
-            {
-                return None;
-            }
-        } else if !round.current.is_abandoned() && !self.fits_timeouts(round, round.at - since) {
-            since = self.delivered_at.unwrap_or(since);
-        }
+        let waiting_since = self.waiting_since?;
+        let lasted = round.at - waiting_since;
+        let since = if self.has_details {
+            self.details_confirm_stall(round, lasted).then_some(waiting_since)?
+        } else if round.current.is_abandoned() || self.fits_timeouts(round, lasted) {
+            waiting_since
+        } else {
+            // Only the metrics are known, and each delivery may have been progress.
+            self.delivered_at.unwrap_or(waiting_since)
+        };
         (round.at - since >= delay).then_some(since)
+    }
+
+    /// Returns whether recent details have messages that a healthy consumer would have finished in the time `lasted`.
+    fn details_confirm_stall(&self, round: &SubscriptionRound, lasted: i64) -> bool {
+        let Some(Last { details, is_overdue, .. }) = self.current() else { return false };
+        // A group without a consumer needs no comparison.
+        let is_overdue = is_overdue.unwrap_or(round.current.is_abandoned());
+        is_overdue && details.unfinished() > 0 && !is_long_job(details, lasted)
     }
 
     /// Returns since when it has parked each message, if it has gone on doing so for `delay`.
@@ -277,7 +333,7 @@ impl Progress {
 
     /// Returns the last details if they are recent. Old ones open nothing.
     fn current(&self) -> Option<&Last> {
-        self.last.as_deref().filter(|last| last.age < COMPARE_AFTER.0)
+        self.last.as_deref().filter(|last| last.age < COMPARE_AFTER_ROUNDS)
     }
 
     /// Returns whether the deliveries are those of messages that time out. Without details, others count as progress.
@@ -291,10 +347,4 @@ impl Progress {
 /// Returns whether all unfinished messages are in flight, and have not timed out.
 fn is_long_job(details: &GroupDetails, lasted: i64) -> bool {
     details.unfinished() == details.in_flight && lasted < details.timeout
-}
-
-/// Returns whether the metrics show a consumer that has acknowledged all its messages.
-fn has_finished_all(round: &SubscriptionRound) -> bool {
-    let has_worked = round.delivered() > 0.0 || (round.change(|it| it.in_flight) < 0.0 && !round.has_restarted());
-    has_worked && round.in_flight() == 0.0 && !round.current.is_abandoned()
 }
