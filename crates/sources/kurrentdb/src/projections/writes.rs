@@ -41,6 +41,74 @@ pub(super) struct Signs {
     pub(super) has_new_events: bool,
 }
 
+/// The origin of the events between two scrapes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Traffic {
+    /// A client has certainly written, so each projection must advance.
+    ClientWrite,
+    /// The server can have written all events itself, and there are more projections than threads.
+    Explained,
+    /// There are new events, which may be system events. Frozen projections would look the same.
+    Unknown,
+    /// Nothing was written.
+    None,
+}
+
+/// The difference between two scrapes.
+#[derive(Debug, Clone, Copy)]
+struct Change {
+    /// The number of new events; `None` if the server does not count them.
+    events: Option<f64>,
+    /// Whether there are new events. Without their number, growth of the log counts.
+    has_events: bool,
+    /// The most events that projections, subscriptions and connectors can have written.
+    own_events: f64,
+    seconds: f64,
+    /// The appends over gRPC, which can be empty.
+    appends: f64,
+    /// Whether a subscription has seen a new event of a client.
+    has_subscription_events: bool,
+    /// Whether the highest position of a projection has risen.
+    has_advanced: bool,
+}
+
+impl Change {
+    fn between((before, front_before): (Signs, f64), (now, front): (Signs, f64)) -> Self {
+        let events = now.events.zip(before.events).map(|(now, before)| now - before);
+        // The first known end counts as growth.
+        let has_grown = now.log_end.is_some_and(|now| before.log_end.is_none_or(|before| now > before));
+        let seconds = (now.seconds - before.seconds).abs();
+        Self {
+            events,
+            has_events: events.map_or(has_grown, |events| events > 0.0),
+            own_events: now.own_events + now.own_rate * seconds,
+            seconds,
+            appends: now.appends - before.appends,
+            has_subscription_events: now.has_new_events,
+            has_advanced: front > front_before,
+        }
+    }
+
+    /// Returns whether there are more events than the server explains, while no projection has passed the highest position.
+    fn is_busy(self) -> bool {
+        !self.has_advanced && self.events.is_some_and(|events| events > self.own_events + IDLE_RATE * self.seconds)
+    }
+
+    /// `busy`: the busy scrapes in a row, including this one.
+    fn traffic(self, busy: u32, projections: usize) -> Traffic {
+        let are_all_own = self.events.is_none_or(|events| events <= self.own_events);
+        match () {
+            () if self.has_subscription_events || self.has_advanced => Traffic::ClientWrite,
+            () if self.appends > 0.0 && self.has_events => Traffic::ClientWrite,
+            // Clients over TCP, HTTP and the v2 API show only in the number of events.
+            () if busy >= BUSY_SCRAPES => Traffic::ClientWrite,
+            () if are_all_own && projections > THREADS => Traffic::Explained,
+            () if self.has_events => Traffic::Unknown,
+            () => Traffic::None,
+        }
+    }
+}
+
 impl Writes {
     /// Returns the projections that have missed a write. `positions`: those that run and read the whole log.
     pub(super) fn missed_by<'a>(&mut self, mut positions: Vec<(&'a str, f64)>, signs: Signs) -> Vec<&'a str> {
@@ -49,21 +117,16 @@ impl Writes {
             *self = Self::default();
             return Vec::new();
         };
-        let Some((last, last_front)) = self.last.replace((signs, front)) else { return Vec::new() };
-        let events = signs.events.zip(last.events).map(|(now, before)| now - before);
-        let has_events = events.map_or(signs.log_end > last.log_end, |events| events > 0.0);
-        let seconds = (signs.seconds - last.seconds).abs();
-        let own_events = signs.own_events + signs.own_rate * seconds;
-        let explained = own_events + IDLE_RATE * seconds;
-        self.busy = if events > Some(explained) && front <= last_front { self.busy.saturating_add(1) } else { 0 };
-        let has_append = signs.appends > last.appends && has_events;
-        let has_write = signs.has_new_events || front > last_front || has_append || self.busy >= BUSY_SCRAPES;
-        let is_clear = has_write || (positions.len() > THREADS && events <= Some(own_events));
-        self.unclear = if is_clear { 0 } else { self.unclear.saturating_add(has_events.into()) };
-        // Some projections also read links or deletions, so a few can stay ahead without a new write.
-        let (_, middle) = positions[(positions.len() - 1) / 2];
-        positions.retain(|(_, position)| *position <= last_front && (has_write || *position < middle));
-        positions.into_iter().map(|(name, _)| name).collect()
+        let Some(last) = self.last.replace((signs, front)) else { return Vec::new() };
+        let change = Change::between(last, (signs, front));
+        self.busy = if change.is_busy() { self.busy.saturating_add(1) } else { 0 };
+        let traffic = change.traffic(self.busy, positions.len());
+        self.unclear = match traffic {
+            Traffic::ClientWrite | Traffic::Explained => 0,
+            Traffic::Unknown => self.unclear.saturating_add(1),
+            Traffic::None => self.unclear,
+        };
+        select_behind(positions, last.1, traffic)
     }
 
     /// Returns why the projections may be frozen without an alert.
@@ -72,6 +135,18 @@ impl Writes {
         (self.unclear >= UNCLEAR_SCRAPES)
             .then(|| Shortage::Partial.because(reason, "check that the system projections run"))
     }
+}
+
+/// Returns the projections that should have advanced. `positions` has the highest first, and is not empty.
+fn select_behind(mut positions: Vec<(&str, f64)>, last_front: f64, traffic: Traffic) -> Vec<&str> {
+    let (_, middle) = positions[(positions.len() - 1) / 2];
+    // A projection beyond the highest position of the last scrape has followed the log.
+    positions.retain(|(_, position)| *position <= last_front);
+    if traffic != Traffic::ClientWrite {
+        // Some projections also read links or deletions, so a few can stay ahead without a new write.
+        positions.retain(|(_, position)| *position < middle);
+    }
+    positions.into_iter().map(|(name, _)| name).collect()
 }
 
 #[cfg(test)]
@@ -94,6 +169,32 @@ mod tests {
             let signs = Signs { appends, log_end: Some(f64::from(log_end)), ..Signs::default() };
             let positions = ["a", "b", "c"].into_iter().zip(positions).collect();
             assert_eq!(writes.missed_by(positions, signs), expected, "round {log_end}");
+        }
+    }
+
+    #[test]
+    fn traffic_of_each_kind_of_change() {
+        let quiet = Change::between((Signs::default(), 1.0), (Signs::default(), 1.0));
+        let events = Change { events: Some(5.0), has_events: true, ..quiet };
+        let own = Change { own_events: 5.0, ..events };
+        for (name, change, busy, projections, expected) in [
+            (
+                "a subscription has an event",
+                Change { has_subscription_events: true, ..own },
+                0,
+                5,
+                Traffic::ClientWrite,
+            ),
+            ("a projection advances", Change { has_advanced: true, ..quiet }, 0, 1, Traffic::ClientWrite),
+            ("an append", Change { appends: 1.0, ..own }, 0, 5, Traffic::ClientWrite),
+            ("a client over TCP", events, 3, 1, Traffic::ClientWrite),
+            ("a burst of the server", events, 2, 5, Traffic::Unknown),
+            ("checkpoints", own, 0, 4, Traffic::Explained),
+            ("checkpoints, with a thread for each projection", own, 0, 3, Traffic::Unknown),
+            ("growth of the log without a count", Change { events: None, ..events }, 0, 4, Traffic::Explained),
+            ("an empty append", Change { appends: 1.0, ..quiet }, 0, 1, Traffic::None),
+        ] {
+            assert_eq!(change.traffic(busy, projections), expected, "{name}");
         }
     }
 
