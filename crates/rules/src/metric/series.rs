@@ -1,27 +1,21 @@
 //! The state of one series. Times are in milliseconds.
 
+mod evaluation;
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, TARGET_FAILING, step_back, to_ms};
 use tidegate_detect::{Finding, PendingIssue, SeriesState, SeriesStatus};
-use tidegate_event::internal::{METRICS_PART, Resolution, Trace};
+use tidegate_event::internal::{METRICS_PART, Trace};
 use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity, figure};
 
-use super::counter::{Counter, Value};
+use super::counter::Counter;
 use super::identity;
 use super::query::Sides;
 use super::ratio::{Ratio, Undefined};
 use super::settings::{Settings, Trigger};
 use super::texts::{self, Unit};
-
-/// The shortest time between findings that only change the value. Their texts are costly.
-const REPORT_INTERVAL: i64 = 10_000;
-/// The share by which a new extreme must differ to be reported at once, so that the issue records its worst value.
-const CLEARLY_WORSE: f64 = 0.05;
-
-/// Coarse, because a rule can have many series: they need at most 16 points each.
-const TRACE: Resolution = Resolution { step: 150, length: 1_800, ..Resolution::FULL };
 
 /// Its serialized form is its progress.
 #[derive(Debug, Serialize, Deserialize)]
@@ -239,80 +233,6 @@ impl Series {
         let Some(at) = ratio.waiting.take() else { return };
         let value = ratio.value(settings, at);
         self.evaluate(settings, value, at, findings);
-    }
-
-    fn evaluate(&mut self, settings: &Settings, value: Result<Value, Undefined>, at: i64, findings: &mut Vec<Finding>) {
-        self.undefined = value.err();
-        let is_interrupted = self.undefined.is_some_and(|undefined| undefined != Undefined::OneSide);
-        // A rate has no value at its first sample after a pause.
-        if is_interrupted && !self.pause.is_pending() {
-            self.sequence.end();
-        }
-        let Ok(value) = value else { return };
-        self.advance(settings, at);
-        self.last = Some(value.number).filter(|number| !number.is_nan());
-        if let Some(last) = self.last {
-            let keeps_lowest = matches!(settings.trigger, Trigger::Limit { open, .. } if open.excess(f64::MIN) > 0.0);
-            let step = if self.is_open() { 10 } else { TRACE.step };
-            self.trace.add(texts::date(at), last, Resolution { step, keeps_lowest, ..TRACE });
-            self.trace.compact();
-        }
-        let Trigger::Limit { open, close } = settings.trigger else {
-            if self.issue.take().is_some() {
-                findings.push(settings.returned(self.resource(), &self.labels, at));
-            }
-            return;
-        };
-        let limit = if self.issue.is_some() { close } else { open };
-        // A partial rate proves only that the rate is high. A partial ratio may open an issue, but not close it.
-        let is_proof = if self.ratio().is_some() { self.issue.is_none() } else { limit.is_above };
-        // As in Prometheus, a ratio without traffic is not beyond any limit.
-        let is_met = if value.number.is_nan() { self.is_open() } else { limit.is_met(value.number) };
-        let is_met = is_met && (is_proof || !value.is_partial);
-        if !is_met {
-            self.sequence.end();
-        } else if self.sequence.extend(at, limit.span()) {
-            let began = std::mem::take(&mut self.sequence).began_at().unwrap_or(at);
-            if self.issue.take().is_some() {
-                return findings.push(settings.cleared(self, value, at));
-            }
-            self.issue = Some(Box::new(Issue::new(began)));
-        }
-        let can_rise = open.is_above || self.ratio().is_some();
-        let Some(issue) = self.issue.as_mut() else { return };
-        if value.number.is_nan() {
-            if is_met && !std::mem::replace(&mut issue.is_normal, true) {
-                findings.push(settings.without_traffic(self, at));
-            }
-            return;
-        }
-        let is_beyond = settings.is_critical(value.number);
-        let is_critical = if value.is_partial { issue.is_critical || (can_rise && is_beyond) } else { is_beyond };
-        let is_normal = settings.is_normal(value);
-        let is_due = issue.reported.is_none_or(|(reported, reported_at)| {
-            let has_changed = reported.total_cmp(&value.number).is_ne();
-            (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL)
-                || open.excess(value.number) > issue.worst + reported.abs() * CLEARLY_WORSE
-                || (issue.is_critical, issue.is_normal) != (is_critical, is_normal)
-        });
-        if is_due && (!value.is_partial || open.is_met(value.number)) {
-            (issue.reported, issue.stale) = (Some((value.number, at)), None);
-            (issue.is_critical, issue.is_normal) = (is_critical, is_normal);
-            issue.worst = issue.worst.max(open.excess(value.number));
-            let began = issue.began;
-            findings.push(settings.met(self, value, is_critical, began, at));
-        }
-    }
-
-    /// Records the time of a value. Counting starts again after missing data.
-    fn advance(&mut self, settings: &Settings, at: i64) {
-        let last = self.last_at.replace(at).unwrap_or(at);
-        let pause = self.pause.take(last, at);
-        self.sequence.skip(pause);
-        if (at - last - pause).abs() > settings.stale_after {
-            self.sequence.end();
-        }
-        (self.measured, self.is_silent) = (self.received, false);
     }
 
     pub(super) fn trace(&self) -> Trace {
