@@ -2,14 +2,21 @@
 //!
 //! Only users in `$ops` can read the size. For others, the only sign of a missing node can be a dead seed, which leaves the
 //! gossip after 30 minutes. So such addresses are saved until something explains them.
+//!
+//! The size is the configured one, or else the one that the server reports, or else the [assumed](Assumed) one.
+
+mod memory;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
 use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::LEADER_PROOF;
 use tidegate_event::{ClusterSize, ClusterState, Name, Presence, SizeSource};
 
+pub(super) use self::memory::SizeMemory;
+use self::memory::{Assumed, Excess};
 use super::entries::Entries;
 use super::members::{KnownMember, Members, NOTICE_TIME};
 use super::response::{Gossip, GossipMember};
@@ -21,33 +28,6 @@ const ROUNDS_TO_LEARN: u32 = 3;
 const GROWN: f64 = 2.0 * NOTICE_TIME as f64;
 /// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
 const NEW_MEMBER: f64 = 3_600.0;
-/// The most suspects, and the most harmless seeds.
-const ADDRESS_LIMIT: usize = 32;
-
-/// The part of the [`SizeTracker`] that is saved.
-#[derive(Debug, Default, Hash, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct SizeMemory {
-    /// The learned or estimated size.
-    assumed: Option<usize>,
-    is_learned: bool,
-    /// The dead addresses that may be missing nodes, and the size if they are.
-    suspects: Vec<Address>,
-    possible: usize,
-    /// The seeds that are second addresses of members, or outdated.
-    harmless: Vec<Address>,
-    excess: Option<Excess>,
-    /// The configured size in the last round with a leader; 0 for none.
-    configured: Option<usize>,
-}
-
-/// The proof that the configured size is too small. A resize restarts all nodes, so it holds while one of them runs.
-#[derive(Debug, Hash, Serialize, Deserialize)]
-struct Excess {
-    configured: usize,
-    /// The processes that were the leader and its followers at the same time.
-    instances: Vec<Name>,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct SizeTracker {
@@ -71,39 +51,6 @@ struct Steady {
     led_since: Option<f64>,
 }
 
-impl SizeMemory {
-    pub(super) fn learned(voters: Option<usize>) -> Self {
-        Self { assumed: voters, is_learned: voters.is_some(), ..Self::default() }
-    }
-
-    pub(super) fn learned_voters(&self) -> Option<usize> {
-        self.assumed.filter(|_| self.is_learned)
-    }
-
-    /// Lowers the size by the voters that were deleted from the configuration. The server may still count them.
-    pub(super) fn shrink(&mut self, deleted: &[Address]) {
-        let Some(size) = self.assumed.filter(|_| !deleted.is_empty()) else { return };
-        self.assumed = Some(size.saturating_sub(deleted.len()).max(1));
-        self.possible = self.possible.max(size);
-        for address in deleted {
-            add(&mut self.suspects, address);
-        }
-    }
-
-    fn explain_all(&mut self) {
-        for suspect in std::mem::take(&mut self.suspects) {
-            add(&mut self.harmless, &suspect);
-        }
-        self.possible = 0;
-    }
-
-    /// Records that an address is no missing node.
-    fn explain(&mut self, address: &Address) {
-        self.suspects.retain(|suspect| suspect != address);
-        add(&mut self.harmless, address);
-    }
-}
-
 impl SizeTracker {
     pub(super) fn new(mut saved: SizeMemory, configured: Option<usize>) -> Self {
         saved.excess.take_if(|excess| Some(excess.configured) != configured);
@@ -113,9 +60,11 @@ impl SizeTracker {
     /// Records the server's size. It counts as learned if it becomes unreadable.
     pub(super) fn set_reported(&mut self, reported: Option<usize>) {
         self.reported = reported;
-        // A survivor that runs alone has not replaced its cluster.
-        if reported > Some(1) || (reported.is_some() && self.saved.assumed.is_none()) {
-            (self.saved.assumed, self.saved.is_learned) = (reported, true);
+        match reported {
+            // A survivor that runs alone has not replaced its cluster.
+            Some(0 | 1) if self.saved.voters().is_some() => {}
+            Some(voters) => self.saved.learn(voters),
+            None => {}
         }
     }
 
@@ -126,7 +75,7 @@ impl SizeTracker {
         let is_lowered = |now: &usize| self.saved.configured.is_some_and(|before| before == 0 || before > *now);
         match (self.configured.filter(is_lowered), self.reported) {
             (Some(lowered), _) => Some(lowered),
-            (_, Some(1)) => self.configured.or(self.saved.assumed),
+            (_, Some(1)) => self.configured.or(self.saved.voters()),
             (_, Some(_)) => self.reported.max(size.of_processes),
             _ => self.limit().map(|limit| limit.max(size.voters)),
         }
@@ -139,7 +88,7 @@ impl SizeTracker {
 
     /// Returns the largest known size.
     pub(super) fn limit(&self) -> Option<usize> {
-        self.certain().or(self.saved.assumed)
+        self.certain().or(self.saved.voters())
     }
 
     fn certain(&self) -> Option<usize> {
@@ -147,7 +96,10 @@ impl SizeTracker {
     }
 
     fn proven(&self) -> Option<usize> {
-        self.saved.excess.as_ref().filter(|_| self.reported.is_none()).map(|excess| excess.instances.len())
+        match self.reported {
+            Some(_) => None,
+            None => self.saved.excess.as_ref().map(|excess| excess.instances.len()),
+        }
     }
 
     /// Processes the views that have a leader. `uptimes`: those of the live voters in seconds, as far as they are known.
@@ -156,8 +108,9 @@ impl SizeTracker {
         if self.saved.suspects.extract_if(.., has_joined).count() > 0 && self.certain().is_none() {
             // That node replaces no other.
             let voters = members.voters().count().min(self.saved.possible);
-            self.saved.is_learned &= self.saved.assumed >= Some(voters);
-            self.saved.assumed = self.saved.assumed.map(|assumed| assumed.max(voters));
+            if self.saved.voters().is_some_and(|assumed| assumed < voters) {
+                self.saved.estimate(voters);
+            }
         }
         if views.is_empty() {
             return;
@@ -194,7 +147,7 @@ impl SizeTracker {
         if !is_explained && seeds.keys().any(|address| !self.saved.suspects.contains(address)) {
             self.saved.possible = self.saved.possible.max(live_voters(members) + seeds.len());
             for address in seeds.into_keys() {
-                add(&mut self.saved.suspects, address);
+                self.saved.suspect(address);
             }
         }
     }
@@ -210,34 +163,35 @@ impl SizeTracker {
             () if !dead.is_empty() && new.is_empty() && uptimes.len() >= live.len() => listed,
             () => live.len() | 1,
         };
-        self.saved.assumed = Some(size);
+        self.saved.estimate(size);
         if listed > size {
             self.saved.possible = self.saved.possible.max(listed);
             for member in dead {
-                add(&mut self.saved.suspects, &member.address);
+                self.saved.suspect(&member.address);
             }
         }
     }
 
     /// Returns the size. `listed`: the number of configured addresses that belong to different voters, or may.
     pub(super) fn size(&self, members: &Members, listed: usize) -> ClusterSize {
-        let SizeMemory { assumed, is_learned, possible, suspects, .. } = &self.saved;
+        let SizeMemory { possible, suspects, .. } = &self.saved;
+        let assumed = self.saved.assumed();
         let live = live_voters(members);
-        let mut size = match (self.configured, self.reported, *assumed) {
+        let mut size = match (self.configured, self.reported, assumed) {
             (Some(voters), ..) => ClusterSize::new(voters, SizeSource::Configured),
             (_, Some(voters), _) => ClusterSize::new(voters, SizeSource::Reported),
-            (.., Some(voters)) if *is_learned => ClusterSize::new(voters.max(live), SizeSource::Learned),
+            (.., Assumed::Learned(voters)) => ClusterSize::new(voters.max(live), SizeSource::Learned),
             // A node that leads alone has no further voters. An even number of addresses probably includes a replica.
-            (.., Some(1)) => ClusterSize::new(live.max(1), SizeSource::Estimated),
-            (.., Some(voters)) => {
+            (.., Assumed::Estimated(1)) => ClusterSize::new(live.max(1), SizeSource::Estimated),
+            (.., Assumed::Estimated(voters)) => {
                 ClusterSize::new(voters.max(live).max(listed.saturating_sub(1) | 1), SizeSource::Estimated)
             }
-            _ => ClusterSize::new(members.voters().count().max(listed), SizeSource::Estimated),
+            (.., Assumed::Unknown) => ClusterSize::new(members.voters().count().max(listed), SizeSource::Estimated),
         };
         size.reported = self.reported;
         size.observed = self.proven();
         let suspects: Vec<_> = suspects.iter().filter(|one| members.get(one).is_none()).map(Address::name).collect();
-        let is_even = !is_learned && *assumed == Some(size.voters) && size.voters.is_multiple_of(2);
+        let is_even = assumed == Assumed::Estimated(size.voters) && size.voters.is_multiple_of(2);
         size.is_in_doubt = size.is_assumed() && (is_even || (*possible > size.voters && !suspects.is_empty()));
         if size.is_in_doubt || members.voters().count() < size.voters {
             size.suspects = suspects;
@@ -264,22 +218,23 @@ impl SizeTracker {
         steady.led_since = (leader.presence == Presence::Up).then(|| steady.led_since.unwrap_or(now));
         if steady.rounds < ROUNDS_TO_LEARN {
             // After an edit, these voters have already proved their number.
-            self.learn_excess(state, state.size.of_processes >= Some(live));
+            self.learn_excess(state, state.size.of_processes.is_some_and(|proven| proven >= live));
             return;
         }
         // The leader keeps a node beyond the cluster's size in this state.
         let has_clone = state.voters().any(|node| node.is_alive() && node.state.as_deref() == Some("Clone"));
-        let may_be_overlap = saved.assumed.is_some_and(|size| size < live) && (has_clone || now - steady.since < GROWN);
-        if !is_certain && !may_be_overlap && saved.assumed < Some(live) {
-            (saved.assumed, saved.is_learned) = (Some(live), false);
+        let may_be_overlap =
+            saved.voters().is_some_and(|size| size < live) && (has_clone || now - steady.since < GROWN);
+        if !is_certain && !may_be_overlap && saved.voters().is_none_or(|size| size < live) {
+            saved.estimate(live);
         }
         let is_plausible = is_certain || (live % 2 == 1 && !state.size.is_in_doubt);
         if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible && !may_be_overlap {
-            (saved.assumed, saved.is_learned) = (Some(live), true);
+            saved.learn(live);
         }
         // The live voters of a lasting leader are a majority, so a larger size than twice their number, less one, is unlikely.
         let has_lasted = live > 1 && steady.led_since.is_some_and(|since| now - since >= LEADER_PROOF.as_secs_f64());
-        if has_lasted && !is_certain && state.size.is_in_doubt && saved.assumed == Some(2 * live - 1) {
+        if has_lasted && !is_certain && state.size.is_in_doubt && saved.voters() == Some(2 * live - 1) {
             saved.explain_all();
         }
         if saved.suspects.is_empty() || live >= saved.possible {
@@ -294,7 +249,10 @@ impl SizeTracker {
         self.saved.excess.take_if(|excess| !excess.instances.iter().any(runs));
         let voting = running().filter(|node| node.is_voting());
         let instances: Vec<Name> = voting.filter_map(|node| node.instance.clone()).collect();
-        if let Some(configured) = self.configured.filter(|_| has_lasted && Some(instances.len()) > self.certain()) {
+        if let Some(configured) = self.configured
+            && has_lasted
+            && self.certain().is_some_and(|certain| instances.len() > certain)
+        {
             self.saved.excess = Some(Excess { configured, instances });
         }
     }
@@ -312,18 +270,11 @@ fn count_replaced(dead: &[&KnownMember], entries: &Entries<'_>, mut uptimes: Vec
     for entry in dead {
         // An election sets this state and renews the time. The member may then have died before any of the starts.
         let start = uptimes.get(if entry.state == "Unknown" { 0 } else { replaced });
-        replaced += usize::from(start.is_some_and(|uptime| Some(*uptime) < longest_uptime(entry)));
+        replaced += usize::from(start.zip(longest_uptime(entry)).is_some_and(|(uptime, longest)| *uptime < longest));
     }
     replaced.min(uptimes.len())
 }
 
 fn live_voters(members: &Members) -> usize {
     members.voters().filter(|member| member.is_alive()).count()
-}
-
-fn add(addresses: &mut Vec<Address>, address: &Address) {
-    if !addresses.contains(address) {
-        addresses.push(address.clone());
-        addresses.drain(..addresses.len().saturating_sub(ADDRESS_LIMIT));
-    }
 }
