@@ -2,6 +2,19 @@
 //!
 //! [`Handover`] compares the owner and the key of an integration with the saved ones, and [`Integration::has_moved`] compares an
 //! open issue with the present routes. Both work in the same way after a reload, a restart and a takeover.
+//!
+//! A configuration change needs no event of its own, because each open issue is compared with saved facts about its alert:
+//!
+//! - The scope and the hashes of the secrets show whether the owner is the same, and which events a new name or key may receive
+//!   (`handover/owner.rs`).
+//! - The saved *address* (channel or responders) of each single issue and member shows whether the alert must move.
+//! - The saved recipients of the chain show since when each of them has waited for `escalate_after` (`pipeline/arrivals.rs`).
+//!
+//! A single alert moves within its episode: the outbox sends a close, discards the delivered state, and passes the issue to the
+//! pipeline again. A member leaves its group, and a group that has lost all its members closes.
+//!
+//! In `router/tests/router/simulation`, `model/edits.rs` compares the result with a fresh router, and `tenants.rs` checks which
+//! events pass to another name or key.
 
 mod owner;
 

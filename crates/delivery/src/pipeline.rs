@@ -1,7 +1,21 @@
-//! Decides who is notified, and when: select, hold, group, decide. The lane then sends.
+//! Decides who is notified, and when. The lane then sends.
 //!
-//! Each step is a function of the present state. An event only marks the issues and groups to look at again, so a restart,
-//! a reload or a failed request leads to the same result.
+//! [`Pipeline::run`] compares the open issues with their delivered state. An event only marks the issues and groups to evaluate
+//! again, so a restart, a reload or a failed request leads to the same result. A change costs time only for the issues that it
+//! affects. The outbox does not depend on the pipeline.
+//!
+//! Each integration passes an issue through four stages, which read it as labels (`IssueEvent::label_view`):
+//!
+//! - **Select** (`select.rs`) applies the filters, and finds the first matching route. That route has the settings for the
+//!   later stages.
+//! - **Hold** applies mutes, silences, windows and inhibitions (`hold.rs`, `releases.rs`, `rise.rs`), `escalate_after`
+//!   (`escalations.rs`, `chains.rs`), and the check for duplicates (`duplicates.rs`).
+//! - **Group** (`groups.rs`) combines the issues with the same destination, filters, route and `group_by` values. The others
+//!   are single issues (`singles.rs`).
+//! - **Decide** (`thread.rs`, `decide.rs`) plans the next delivery and its time. `closes.rs` drops the closes that need no
+//!   message.
+//!
+//! `docs/internals/alerting.md` has the terms, the promises and the decision table.
 
 mod arrivals;
 mod chains;

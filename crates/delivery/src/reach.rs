@@ -1,4 +1,6 @@
 //! Who was notified of an issue, who is next, or why nobody is. The status page, the API and the commands all show this.
+//!
+//! This is the *reach* of an issue. It has one *standing* for each integration.
 
 mod standing;
 mod text;

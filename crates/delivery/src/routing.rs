@@ -2,6 +2,9 @@
 //!
 //! A [`Catalog`] lists the issues that a configuration can open. [`Routing`] passes an example of each through the pipeline's own
 //! selection. The result is a [`Table`], and a warning for each selector that matches none of them.
+//!
+//! That selection is `Integration::select`, so the table has no routing rules of its own. For a configuration file,
+//! `config/src/build/catalog.rs` builds the catalog, with the severities from `event/src/kind.rs`.
 
 mod catalog;
 mod changes;

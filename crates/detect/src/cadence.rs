@@ -1,4 +1,6 @@
 //! Learns how often a source measures, so that a slow source does not count as a failing one.
+//!
+//! For such a source, the learned interval extends the `stale_after` of a detector.
 
 use serde::{Deserialize, Serialize};
 

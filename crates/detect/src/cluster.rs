@@ -1,4 +1,10 @@
 //! Decides the facts about a cluster that its views show. Sources use the same functions to build a [`ClusterState`].
+//!
+//! These facts are the leader, the live and dead nodes, and the restarts. For a custom source that sends only views, this
+//! module derives the whole state.
+//!
+//! `Signal` is an exhaustive enum, so a new variant would break other programs. The state therefore travels as the payload of a
+//! sample that no sink receives (`Sample::carrying`), and `ClusterRounds` pairs it with the views of its round.
 
 mod history;
 mod leaders;

@@ -1,4 +1,8 @@
 //! Composes the texts of an event from the words of its detector. No other code edits these texts.
+//!
+//! The ledger keeps each issue as its detector has worded it. Every event is composed from those texts, in this order: the
+//! safeguard, the platform's commands, the notes, the stability, the title of an ended problem, and the state of the cluster
+//! after a crash. Where the result differs from the original texts, the issue's record has both.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

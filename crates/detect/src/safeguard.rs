@@ -1,4 +1,8 @@
 //! The advice for clusters in which the start of a node can erase events or end the writes. It replaces other advice.
+//!
+//! The gossip rarely shows the cause of a problem, so a remedy must be safe for every cause that fits the gossip. Such a remedy
+//! never stops a node of a working cluster or chooses whose data is kept, except by referring to the guide *Recover a cluster*.
+//! This module replaces the usual remedies while a cluster has a lone leader, or a node may have the last copy of lost events.
 
 use tidegate_event::internal::{Circumstances, Kind, is_name_of, node_names};
 use tidegate_event::{ClusterState, IssueKey, Name};

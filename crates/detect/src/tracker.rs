@@ -1,4 +1,14 @@
-//! The subjects of a detector. All detectors and rules handle restarts, gaps, retired resources and silence here.
+//! The subjects of a detector: the resources, series or logs that it watches.
+//!
+//! A *series* is the samples of one metric with the same resource and labels. A *gap* is a failed measurement.
+//!
+//! The standard detectors and the rules (the detectors that users define with `[[rule]]`) keep their subjects in a `Tracker`.
+//! The tracker continues open issues after a restart, closes those that the configuration no longer covers, passes gaps to the
+//! affected subjects, removes retired subjects, and detects silence. Each `Subject` implements these operations for its own
+//! data.
+//!
+//! A check (a source with its own detector, which probes an endpoint or waits for a job's reports) has only one subject, and
+//! needs no tracker.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;

@@ -1,4 +1,7 @@
 //! The facts of an issue as data: when its problem began, when it was last seen, and its current and worst value.
+//!
+//! A detector adds the start of the problem to the key of its finding. The ledger keeps that time, and records the first
+//! finding without the problem as the end.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Serialize, Serializer};

@@ -1,4 +1,7 @@
 //! The catalogue of the kinds of issue that tidegate itself opens. Each has a section in the guide.
+//!
+//! An entry has the kind's title, its severities, the incident that it belongs to, and its *needs*: the data that its detector
+//! requires.
 
 mod incident;
 mod need;

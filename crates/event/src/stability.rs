@@ -1,3 +1,9 @@
+//! Whether a problem comes and goes, and whether its issue has recovered.
+//!
+//! An issue has *recovered* if its problem has ended and it only waits to close: its value is normal again, or its stability is
+//! `Recovering`. `IssueEvent::waits_to_close` is the only place that decides this. Messages show the recovery, except for a
+//! stale issue that is not `Recovering`.
+
 use serde::{Deserialize, Serialize};
 
 use crate::IssueEvent;

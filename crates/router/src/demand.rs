@@ -1,4 +1,7 @@
 //! Decides which metrics the sources must send.
+//!
+//! Sources skip the metrics that no detector or integration selects. The KurrentDB source always converts those that tidegate
+//! itself reads, which its `metrics/inputs.rs` lists.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -1,4 +1,8 @@
 //! Other settings of a detector for some resources.
+//!
+//! Detectors do not implement overrides. This module runs one detector instance for each override, and keeps the findings of
+//! the instance that applies. The labels of a part follow from its name (`event/src/kind/part.rs`), and the ledger adds the
+//! labels of the source.
 
 mod table;
 

@@ -1,4 +1,10 @@
 //! The threads next to the main one, each with a runtime.
+//!
+//! The main thread runs the router, the sources and the HTTP server. A second thread calls the sinks. The stores and the screen
+//! start their own threads.
+//!
+//! In a shard, one more thread polls and renews the lease, because loading a large state occupies the main thread. Another one
+//! sends `monitoring-down`.
 
 use std::future::pending;
 use std::io;

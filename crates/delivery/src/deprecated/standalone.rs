@@ -1,4 +1,7 @@
 //! A lane without a [`Pipeline`](crate::Pipeline), for programs that apply mutes and form groups themselves.
+//!
+//! It runs the pipeline's code for single issues until a `Pipeline` takes over the lane. Every lane also uses it while it
+//! restores its records.
 
 use std::sync::Arc;
 

@@ -1,3 +1,13 @@
+//! The lane for logs and metrics, which reads the bulk log.
+//!
+//! The engine puts the logs and metrics of an intake into an `EventBatch`, which the bulk log's cache and all batch lanes
+//! share. The batch records the size of each event and where each metric begins, so a lane applies its filter once for each
+//! metric.
+//!
+//! A lane with ordered data runs one call at a time. The sink sends the requests of that call in parallel, one for each log
+//! stream or OTLP resource. If one fails, `Profile::with_strict_order` makes the later events of the same nodes wait for its
+//! retry.
+
 mod call_sequence;
 mod ids;
 mod order;

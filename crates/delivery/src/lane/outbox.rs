@@ -2,6 +2,9 @@
 //!
 //! The outbox sends an event once it is saved, has a [`Plan`] and is not held. It repeats the event until the service accepts
 //! it, or rejects it for good. The pipeline sets plans and holds; notifications and replays need neither.
+//!
+//! A held alert still receives an edit that shows an acknowledgement or a mute. Its event stays in the outbox until the hold
+//! ends.
 
 mod agent;
 mod closing;

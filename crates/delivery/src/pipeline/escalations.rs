@@ -1,4 +1,24 @@
 //! Holds an issue until nobody has acknowledged it for `escalate_after`, and the earlier steps have it.
+//!
+//! The integrations that select an issue form *steps*, ordered by `escalate_after`. Promise 4 in `docs/internals/alerting.md`
+//! defines when that time starts.
+//!
+//! A waiting issue is in neither the lane nor the groups of the integration. So the integration saves no record of it, and
+//! receives no close for it. A replay does send the close, because a close does not show whether its issue had escalated.
+//!
+//! - The hold no longer applies once the destination may have the alert, or an event of a group lists the issue. That includes
+//!   an issue that returns within `group_interval`.
+//! - Each member of a group waits for its own time. `group_wait` counts from the start of the episode, so the two delays do not
+//!   add up.
+//! - A duplicate does not escalate while an acknowledged issue covers it (`incidents.rs`), because the chat may not show the
+//!   duplicate.
+//!
+//! A step skips its delay if the previous step is due, and one of its integrations is failing and has not accepted the issue at
+//! its present severity. One failing integration is enough, because a working webhook must not hide a failing chat.
+//!
+//! *Failing* means paused, stopped, or without success for 30 s. If the service rejects the plain-text version of an event,
+//! that counts at once for the issues in the event. An integration that receives issues also counts as a step for its own
+//! `sink-unavailable`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

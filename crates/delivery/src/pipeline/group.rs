@@ -1,4 +1,9 @@
 //! One group: its members, and its own episode.
+//!
+//! A group is an issue that exists only in its integration. Unlike a single issue, it creates an event only when a delivery is
+//! due. If the group changes while an event waits for a retry, that event is replaced or held.
+//!
+//! A group belongs to the lane that has its episode, so it follows a renamed integration.
 
 mod handover;
 

@@ -1,4 +1,7 @@
 //! The open members of a group. No operation takes longer for a larger group, apart from finding the oldest member.
+//!
+//! The labels that all members share are counted as members join and leave. The group is acknowledged while each firing member
+//! is, and shows the latest of their acknowledgements.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

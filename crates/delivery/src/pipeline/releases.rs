@@ -1,4 +1,7 @@
 //! Prolongs a hold that has ended: an inhibited warning often ends a second after its inhibitor.
+//!
+//! A released issue stays held for `group_interval`, or for `group_wait` if no interval is set. There is no such delay if the
+//! issue leaves a mute because its severity has risen.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -1,4 +1,6 @@
 //! The decision that single issues and groups share.
+//!
+//! A *thread* is a single issue or a group, as the pipeline decides on it. It is unrelated to OS threads.
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name};

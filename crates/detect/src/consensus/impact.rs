@@ -1,4 +1,7 @@
 //! The effect of a cluster's state on its clients.
+//!
+//! The headline of a cluster shows the impact at once. The uptime also counts it from the first round, but only after
+//! `cluster-unavailable` has confirmed it (`router/src/readings/uptime.rs`).
 
 use tidegate_event::{ClusterState, ClusterViews};
 

@@ -1,4 +1,7 @@
 //! The samples that the sources compute for the detectors.
+//!
+//! The KurrentDB source computes the facts that need several responses, such as a blocked queue, and sends them as these
+//! samples.
 
 /// The seconds for which a node has flushed nothing of what it has written; 0 if only a later round can show that.
 pub const WRITER_BLOCKED: &str = "kurrentdb.writer_blocked_seconds";

@@ -1,6 +1,8 @@
 //! Follows the checkpoint of a consumer. Times are in milliseconds.
 //!
 //! Only observed time opens an issue. An old event proves nothing by itself: the consumer may be rebuilding its data.
+//!
+//! The source measures the lag (`sources/kurrentdb/src/lag.rs`). This module decides whether that lag is an issue.
 
 use std::time::Duration;
 

@@ -1,5 +1,12 @@
 //! The two clocks of the engine. Issues, alerts and mutes have dates, and follow the machine's clock. Deliveries and stores
 //! measure durations, with a steady one.
+//!
+//! `Integrations` and `Storage` use the steady clock, and the other components use the machine's clock. The two agree until the
+//! machine's clock is set. After that, the ledger adds the steady times to each event, and the lanes convert the times that
+//! they display.
+//!
+//! Silences, planned mutes and acknowledgements end at their displayed time. Other mutes keep their length if the clock is set
+//! back.
 
 use std::sync::Arc;
 

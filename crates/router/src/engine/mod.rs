@@ -1,10 +1,21 @@
 //! The engine: one task that turns signals into issues, and delivers issues and notifications.
 //!
-//! Everything that an intake changes is saved in one transaction: the issues, the deliveries of every integration and
-//! the position of the source. Only then the source gets its confirmation, and the integrations their events. So a
-//! crash never separates what belongs together.
+//! Everything that an intake changes is saved in one transaction: the issues, the deliveries of every integration and the
+//! position of the source. Only then does the source get its confirmation, and the integrations their events. So a crash never
+//! separates what belongs together.
 //!
-//! Each part of the engine owns its state, and returns [`Effects`]. Only the engine passes them on.
+//! Each component owns its state, and returns [`Effects`]: events, changes to save, and reports about the router itself. Only
+//! the engine passes them on. The components own the following:
+//!
+//! - `Sources`: the tasks and positions of the sources.
+//! - `Issues`: the detectors, the coverage, the ledger, the alerts from other programs, and the known notifications.
+//! - `History`: the closed episodes with their worst states and stories, the daily figures, and the evidence.
+//! - `Mutes`: the mutes, maintenance windows and expired silences.
+//! - `Integrations`: the pipeline, the lanes, and the sink calls.
+//! - `Additions`: the names of the sources and integrations that the handle has added. After a restart, the engine keeps their
+//!   state, as in a takeover, until they are added again.
+//! - `Listeners`: the connections on which people respond to alerts.
+//! - `Storage`: the writes to both stores, and the confirmations and requests that wait for them.
 
 mod additions;
 mod clocks;

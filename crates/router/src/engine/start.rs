@@ -1,4 +1,24 @@
 //! Restores the engine from the stores.
+//!
+//! The state has the last event of each episode (`issue/<episode>`) and its delivered state (`<integration>/issue/<episode>`).
+//! In `tidegate-delivery`, `lane/outbox/restore.rs` and `pipeline/saved.rs` read these records.
+//!
+//! Plans and timers are not saved: the pipeline decides on each open issue again. The time of a reminder follows from the saved
+//! time of the last page, which is `Delivered::notified_at` or else `Delivered::accepted`.
+//!
+//! # If the process dies
+//!
+//! - **Before the save:** nothing was sent, and the source repeats the intake.
+//! - **After the save:** the events are sent after the restart.
+//! - **During a delivery, or before its outcome is saved:** the event or reminder is sent again. It has the same delivery ID
+//!   unless the issue has a newer event. The delivery indicates to the sink that the destination may already have the alert.
+//! - **While a reminder waits:** it is sent at its time, or at once if that time has passed. Several missed reminders become
+//!   one. A rejected reminder counts as missed.
+//! - **Between the save and the write to the bulk log:** the source repeats the intake, and the ledger ignores the events that
+//!   it already has.
+//! - **After the write to the bulk log:** the batch lane continues at its last saved position. It sends the lines of the last
+//!   second again, with the same IDs: at most 10,000 lines, or one batch for each running call. If a line was waiting for a
+//!   retry or a response, all lines after it are sent again.
 
 use std::sync::Arc;
 

@@ -1,4 +1,19 @@
 //! Gossip: the members of the cluster as each node sees them.
+//!
+//! ```text
+//! RoundPoller ─▶ ClusterTracker ─▶ ClusterState ─▶ detectors, coverage, page, timeline, health, --ok-to-stop, check --probe
+//!                     ▲▼
+//!              cursor of the source
+//! ```
+//!
+//! `ClusterTracker` decides the facts about a cluster, without I/O. The readers of `ClusterState` add only thresholds and
+//! wording. The tracker uses `detect/src/cluster.rs` for the leader, the live and dead nodes, and the restarts. `terms.rs` adds
+//! the nodes that stay the leader without showing a majority.
+//!
+//! The commands run the same `RoundPoller` as the agent for a few rounds, starting from the running agent's cursor.
+//!
+//! The test `simulated/tests/agreement` compares all readers with the mock's own state. After migrations and resizes, it also
+//! compares them with a fresh agent.
 
 mod comparison;
 mod entries;

@@ -8,6 +8,8 @@
 //!     └───────────────────┴──────────────────────────────────────────┘
 //!        fenced, or a peer reports a later takeover
 //! ```
+//!
+//! `docs/internals/shards.md` lists the times of these decisions, and the invariants of a shard.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,7 @@
 //! Keeps the alert of a stopped service open until its last stream has recovered.
+//!
+//! Each stream is a single issue, and all except one are held as duplicates. If that one recovers, another stream takes over
+//! its delivered state. The router copies a mute or an acknowledgement to the listed streams (`router/src/engine/services.rs`).
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,11 @@
 //! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
+//!
+//! The ledger emits an update when an acknowledgement is given, is taken back or expires, and drops it when the severity rises.
+//! So an acknowledgement needs no record of its own, and ends with its episode.
+//!
+//! A request for a group or the digest acknowledges the members that fire at that moment. An acknowledgement or a mute that
+//! comes from a destination covers only the members in the last event that the destination has accepted, unless they have
+//! become more severe.
 
 use std::collections::BTreeMap;
 

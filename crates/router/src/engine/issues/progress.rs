@@ -1,4 +1,7 @@
 //! Saves the progress of the detectors, such as the time above a limit, so that it survives a restart.
+//!
+//! The progress is a text. The router saves it at its stop and at intervals: a short text at each tick in which it has changed,
+//! a long one up to 5 minutes apart. After a start, the detector excludes the pause from its durations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;

@@ -1,4 +1,16 @@
 //! Keeps clients and sources of logs from waiting for a store that is down. The detectors would not see their next events.
+//!
+//! After the state has failed for 10 s, new alerts and escalations are sent unsaved, so that a full disk does not suppress them
+//! (invariant 8 in `docs/internals/design.md`). A member that joins or escalates into an open group is a later event of that
+//! group. With a local state, it waits for the save. If the process is killed during the outage, an alert can be sent twice, or
+//! stay open if its problem ends before the restart.
+//!
+//! Senders do not wait during the outage:
+//!
+//! - The router processes the alerts of a client, and then refuses the request at once because they are not saved.
+//! - Log lines are confirmed before their save (`Ack::for_logs`), as an exception to invariants 1 and 2. A shard writes them to
+//!   its bulk log. A single agent does so too, until a line changes an issue or the bulk log is also full. After that, the
+//!   lines stay in memory, up to the reserve.
 
 use std::mem::take;
 

@@ -1,5 +1,7 @@
 //! The times of the requests to many nodes. The first ones are spread out, so that their responses are not all in memory at
 //! once. Later ones go in groups, because waking up for each request costs more than the request.
+//!
+//! The samples of one group also share a write to the bulk log, because a sync costs more than the samples of one response.
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;

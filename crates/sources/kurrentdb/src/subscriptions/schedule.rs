@@ -1,5 +1,9 @@
 //! Decides when the details of a group are read. A group needs no request while it is idle, or while its checkpoints show progress and a
 //! reload cannot skip its messages.
+//!
+//! The metrics of a persistent subscription count deliveries, but no acknowledgements. So the source also reads the group's
+//! buffers, and sends them as `GroupDetails`. `detect/src/stalled/progress.rs` compares them over time, and
+//! `detect/src/skipped.rs` across a reload.
 
 use std::cmp::Reverse;
 
