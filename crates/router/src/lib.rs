@@ -57,7 +57,7 @@
 //! - A panic of a sink, source or detector affects only that part, and is reported with its message.
 //! - The memory for waiting events is limited by the [`Policy`].
 //!
-//! `docs/internals/design.md` explains what happens when the process dies at any point.
+//! The comment in this crate's `src/engine/start.rs` explains what happens when the process dies at any point.
 //!
 //! # Other parts
 //! The router logs with the crate `tracing`. Install a subscriber to see its warnings.

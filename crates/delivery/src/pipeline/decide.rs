@@ -1,4 +1,6 @@
-//! Compares a single issue or a group with what the destination has. This is the table in `docs/internals/design.md`.
+//! Compares a single issue or a group with what the destination has.
+//!
+//! This implements the decision table in `docs/internals/alerting.md`. Change both together.
 
 use std::time::Duration;
 
