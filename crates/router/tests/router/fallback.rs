@@ -168,10 +168,11 @@ async fn full_volume_opens_one_issue_that_outlasts_restarts_and_the_host_source(
 async fn server_replaces_a_dead_host_source_for_the_detectors_only() {
     let mut node = Node::new(50.0, &[("/mnt/db", Some(usage(45.0, 95.0)))]).await;
     node.server().load[0] = Some(40.0);
-    node.server().memory.free = Some(0.2 * GIB);
+    node.server().memory.free = Some(8.0 * GIB);
     assert_eq!(node.pass(1).await, NONE);
     let died_at = node.world.now();
     node.is_host_up = false;
+    node.server().memory.free = Some(0.2 * GIB);
     node.server().volumes[0].1 = usage(97.0, 100.0);
     assert_eq!(node.pass(3).await, ["+memory-usage", "+core-load", "+disk-usage /mnt/db"]);
     wait(60).await;
@@ -433,6 +434,17 @@ async fn figures_of_the_server_count_as_watched_while_it_responds() {
     node.pass(2).await;
     assert!(node.reasons("disk-usage").await[0].contains("the other volumes have no data"));
     assert_eq!(node.reasons("memory-usage").await, NONE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn server_that_counts_the_cache_of_zfs_leaves_the_memory_unwatched() {
+    let mut node = Node::with_coverage(&[]).await;
+    node.server().memory.free = Some(0.6 * GIB);
+    node.pass(1).await;
+    assert_eq!(node.reasons("memory-usage").await, NONE);
+    node.is_host_up = false;
+    assert_eq!(node.pass(3).await, NONE);
+    assert_eq!(node.reasons("memory-usage").await, ["?"]);
 }
 
 #[tokio::test(start_paused = true)]

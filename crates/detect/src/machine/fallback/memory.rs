@@ -12,6 +12,9 @@
 //!
 //! *The machine's* figure is the host source's total minus the free memory that the server reports. *The server's own* is
 //! [`ServerMemory::usage`], which counts for a node without a host source. [`Memory::replacement`] has the exceptions.
+//!
+//! The node has no figure if the server's was much higher than the host source's at their last comparison. On ZFS, only the
+//! server counts the cache as used, so each pause of the node agent would page.
 
 mod setup;
 
@@ -35,6 +38,10 @@ pub(super) struct Memory {
     new_used: Option<f64>,
     /// Whether the server's process was larger than all used memory, because it includes mapped files.
     has_mapped_files: bool,
+    /// The [replacement](Self::replacement) from the server's last response.
+    last_replacement: Option<Usage>,
+    /// Whether the replacement was clearly above the used bytes at their last comparison.
+    is_server_too_high: bool,
     /// Whether the server's figures have replaced it since its last measurement.
     is_replaced: bool,
 }
@@ -46,7 +53,8 @@ impl Memory {
     }
 
     pub(super) fn select(&mut self, server: &ServerMemory, host: Host, selection: &mut Selection<'_>) {
-        if let Some((used, process)) = self.new_used.take().zip(server.process) {
+        let new_used = self.new_used.take();
+        if let Some((used, process)) = new_used.zip(server.process) {
             self.has_mapped_files = is_clearly_above(process, used);
         }
         // After a start without the host source, an open issue still has its total.
@@ -55,15 +63,28 @@ impl Memory {
         let layout = Layout::of(server, limit, total, host);
         let has_part = select_parts(server, limit, layout, selection);
         let usage = self.replacement(server, limit, total, has_part);
+        let is_host_current = selection.is_current(&self.used);
+        // An old measurement, such as the last one before a reboot, is not comparable.
+        if is_host_current && let Some((used, usage)) = new_used.zip(usage) {
+            self.compare(used, usage);
+        }
+        self.last_replacement = usage;
 
-        let is_up_to_host = host == Host::Awaited || selection.is_current(&self.used);
         match usage {
-            _ if is_up_to_host => self.is_replaced = false,
+            _ if is_host_current || host == Host::Awaited => self.is_replaced = false,
             // The server's figures show nothing about the container of the host source.
             _ if layout == Layout::HostSourceInContainer => self.is_replaced = false,
-            Some(usage) => self.replace(usage, selection),
-            None => {}
+            Some(usage) if !self.is_server_too_high => self.replace(usage, selection),
+            Some(_) | None => {}
         }
+    }
+
+    /// Compares the host source's `used` bytes with the responses before and after that measurement.
+    ///
+    /// Both must be higher. Otherwise the memory may have filled after the measurement, and ended the node agent.
+    fn compare(&mut self, used: f64, after: Usage) {
+        let was_above = self.last_replacement.is_none_or(|before| is_clearly_above(before, used));
+        self.is_server_too_high = was_above && is_clearly_above(after, used);
     }
 
     /// Returns the server's figure for the memory that the host source measures. `total` is the size of that memory.

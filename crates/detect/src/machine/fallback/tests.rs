@@ -103,6 +103,15 @@ fn memory_of_each_setup() {
     for (setup, server, host, while_up, while_down) in [
         ("both on the machine", unlimited(7.0), half, "", "9.0/16.0"),
         ("the server reports no free memory", ServerMemory { free: None, ..configured(7.0) }, half, "", "9.0/16.0"),
+        ("the server shows 9 % more", unlimited(6.5), half, "", "9.5/16.0"),
+        ("the server counts the cache of ZFS", unlimited(6.3), half, "", ""),
+        (
+            "the same next to a container",
+            ServerMemory { free: Some(GIB), ..container(3.0, 4.0) },
+            half,
+            "container 3.0/4.0",
+            "container 3.0/4.0",
+        ),
         ("the server reports nothing", ServerMemory::default(), half, "", ""),
         ("both in one container", container(3.0, 4.0), usage(3.1, 4.0), "", "3.0/4.0"),
         ("the process includes mapped files", container(15.3, 16.0), half, "", "8.0/16.0"),
@@ -141,6 +150,23 @@ fn memory_without_any_sample_of_the_host_source() {
         assert_eq!(run.memory(3, server, None), "", "{setup}");
         assert_eq!(run.memory(1, server, None), while_overdue, "{setup}");
     }
+}
+
+#[test]
+fn only_the_last_comparison_at_one_time_rejects_the_server() {
+    let (half, full) = (Some(usage(8.0, 16.0)), unlimited(0.2));
+    let mut run = Run::new();
+    run.memory(3, unlimited(8.0), half);
+    assert_eq!(run.memory(5, full, None), "15.8/16.0", "the memory fills, and ends the node agent");
+    run.memory(3, full, half);
+    assert_eq!(run.memory(5, full, None), "", "the cache has grown");
+    run.memory(3, unlimited(8.0), half);
+    assert_eq!(run.memory(5, full, None), "15.8/16.0", "the cache has shrunk");
+
+    run.memory(3, unlimited(8.0), half);
+    run.memory(1, unlimited(8.0), Some(usage(1.0, 16.0)));
+    run.second += 120;
+    assert_eq!(run.memory(1, full, None), "15.8/16.0", "only the server returns after a reboot");
 }
 
 #[test]
