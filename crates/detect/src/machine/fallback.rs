@@ -7,7 +7,7 @@
 //! - The host source does not measure the database volume, or the server's container.
 //!
 //! Only the detectors and the readings receive these samples, so the forwarded series stay those of the host source. Nothing is
-//! saved: after a start, the evidence of the open issues shows what they were about.
+//! saved: after a start, the evidence of the open issues has the former sizes.
 
 mod memory;
 #[cfg(test)]
@@ -58,9 +58,9 @@ struct Node {
     figures: Freshness,
     /// The last heap limit that the server has reported. It follows the memory of the machine.
     heap_limit: Option<f64>,
-    /// Whether that limit has ever changed while the host source was down.
+    /// Whether that limit has ever changed while the host source did not measure the memory.
     may_be_resized: bool,
-    /// The load and the cores, as the host source measures them.
+    /// When the host source has measured the load, and its number of cores.
     load: Freshness,
     cores: Option<f64>,
     memory: Memory,
@@ -125,7 +125,8 @@ impl Fallback {
         }
     }
 
-    /// Returns whether the server measures the volume of a gap. Each gap would restart the time above the threshold.
+    /// Returns whether the server measures the volume of a gap. The caller then drops the gap, which would restart the
+    /// time above the threshold.
     pub fn fills(&self, gap: &Resource, now: DateTime<Utc>) -> bool {
         let (Some(node), Some(volume)) = (self.nodes.get(&gap.without_part()), &gap.part) else { return false };
         node.figures.is_current(now, CURRENT) && node.volumes.is_selected(volume)

@@ -44,9 +44,9 @@ const MIN_PARKED: f64 = 3.0;
 pub(super) struct Progress {
     /// Since when messages have certainly waited without progress.
     waiting_since: Option<i64>,
-    /// Since when it has had work or has parked messages, and nothing has shown progress. This needs no details.
+    /// Since when the group has had work or has been parking messages, and nothing has shown progress. This needs no details.
     busy_since: Option<i64>,
-    /// The time without measurements by which the times were moved.
+    /// The length of the pauses without measurements. The times above were moved forward by it.
     skipped: i64,
     /// Whether an event has arrived since the last delivery.
     has_input: bool,
@@ -242,7 +242,7 @@ impl Progress {
                     self.waiting_since = Some(self.waiting_since.map_or(delivered_at, |since| since.max(delivered_at)));
                 }
             }
-            // The counters have started again. The timers go on, because a reload is no progress.
+            // The counters have started again. A reload is no progress, so only a drained group stops the timers afterwards.
             Comparison::Reloaded => self.parking.first = Some(now),
             Comparison::Finished | Comparison::Overdue | Comparison::MayBeWorking => {
                 if details.unfinished() == 0 {
@@ -270,7 +270,7 @@ impl Progress {
         self.update_waiting_since(round.at, evidence, step.has_finished);
     }
 
-    /// Stops the timer at progress or without work. Then starts it, if it stands and there is any sign of work.
+    /// Stops the timer at progress or without work. Then starts a stopped timer at any sign of work.
     fn update_busy_since(&mut self, round: &SubscriptionRound, evidence: Evidence, has_finished: bool) {
         let has_ended = has_finished || (evidence.is_idle() && !self.has_parked());
         self.busy_since = if has_ended { None } else { self.busy_since() };
@@ -281,7 +281,7 @@ impl Progress {
         }
     }
 
-    /// Stops the timer at progress or without work. Then starts it, if it stands and messages wait.
+    /// Stops the timer at progress or without work. Then starts a stopped timer if messages wait.
     fn update_waiting_since(&mut self, at: i64, evidence: Evidence, has_finished: bool) {
         let has_ended = match evidence {
             _ if has_finished => true,

@@ -13,7 +13,7 @@
 //! *The machine's* figure is the host source's total minus the free memory that the server reports. *The server's own* is
 //! [`ServerMemory::usage`], which counts for a node without a host source. [`Memory::replacement`] has the exceptions.
 //!
-//! The node has no figure if the server's was much higher than the host source's at their last comparison. On ZFS, only the
+//! The server does not replace the host source if it showed much more used memory at their last comparison. On ZFS, only the
 //! server counts the cache as used, so each pause of the node agent would page.
 
 mod setup;
@@ -33,6 +33,7 @@ const AGREEMENT: f64 = 0.02;
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     pub(super) total: Option<f64>,
+    /// When the used memory was measured.
     pub(super) used: Freshness,
     /// The used bytes, until they are compared with the server's figures.
     new_used: Option<f64>,
@@ -42,7 +43,7 @@ pub(super) struct Memory {
     last_replacement: Option<Usage>,
     /// Whether the replacement was clearly above the used bytes at their last comparison.
     is_server_too_high: bool,
-    /// Whether the server's figures have replaced it since its last measurement.
+    /// Whether the server's figures have replaced those of the host source since that stopped.
     is_replaced: bool,
 }
 
@@ -81,7 +82,8 @@ impl Memory {
 
     /// Compares the host source's `used` bytes with the responses before and after that measurement.
     ///
-    /// Both must be higher. Otherwise the memory may have filled after the measurement, and ended the node agent.
+    /// The server is too high only if both responses are. If only the later one is, the memory may have filled after the
+    /// measurement, and the kernel may have killed the node agent.
     fn compare(&mut self, used: f64, after: Usage) {
         let was_above = self.last_replacement.is_none_or(|before| is_clearly_above(before, used));
         self.is_server_too_high = was_above && is_clearly_above(after, used);
@@ -102,9 +104,9 @@ impl Memory {
         }
     }
 
-    /// Uses the server's figure for the node, unless it would resolve a problem that it has never shown.
+    /// Uses the server's figure for the node. With an open issue, that starts only when the figure has reached the issue's usage.
     ///
-    /// The host source may have measured other memory, such as a container's.
+    /// A lower figure would close the issue, although the host source may have measured other memory, such as a container's.
     fn replace(&mut self, usage: Usage, selection: &mut Selection<'_>) {
         let share_in_issue = selection
             .issue(KIND, None)
@@ -151,6 +153,7 @@ fn select_parts(server: &ServerMemory, limit: Limit, layout: Layout, selection: 
             None if has_issue && server.heap_limit.is_some() => {
                 selection.end(part, "The limit is no longer known. To monitor this memory, set `physical_memory`.");
             }
+            // The part only lacks a figure in this response.
             None => has_part = true,
         }
     }

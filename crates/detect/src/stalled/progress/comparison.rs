@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::consumer_reading::GroupDetails;
 use crate::stalled::parking::Counts;
 
-/// The rounds, or else the time, between two compared details. The parked count lags for up to a minute.
+/// Details are compared after this number of rounds or this time, whichever comes first. The parked count lags for up to a minute.
 pub(super) const COMPARE_AFTER_ROUNDS: u32 = 4;
 pub(super) const COMPARE_AFTER_TIME: i64 = 55_000;
 
@@ -16,7 +16,7 @@ pub(super) struct Last {
     pub(super) at: i64,
     /// The rounds since then.
     pub(super) age: u32,
-    /// Whether a healthy group would have shown progress in them; `None` if they were not compared, or have shown it.
+    /// `true` if their comparison was `Overdue`, `false` if it was `MayBeWorking`, and otherwise `None`.
     pub(super) is_overdue: Option<bool>,
 }
 
@@ -27,7 +27,7 @@ pub(super) enum Comparison {
     First { has_finished: bool },
     /// The server has loaded the group again, as after an election. That empties its buffers without any progress.
     Reloaded,
-    /// The earlier details are too recent. They stay, and the new ones are ignored.
+    /// The earlier details are too recent, and the group is not drained. They stay, and the new ones are ignored.
     TooSoon,
     /// A message was acknowledged.
     Finished,
@@ -58,8 +58,8 @@ impl Comparison {
         let now = Counts::of_details(details);
         // More deliveries have ended than parking explains. Each ended with an acknowledgement, or with a retry.
         let has_ended_deliveries = now.acknowledges_since(first, attempts);
-        let has_finished_all = details.is_drained() && has_ended_deliveries;
-        let Some(last) = last else { return Self::First { has_finished: has_finished_all } };
+        let is_drained_by_consumer = details.is_drained() && has_ended_deliveries;
+        let Some(last) = last else { return Self::First { has_finished: is_drained_by_consumer } };
 
         let before = &last.details;
         let may_acknowledge = has_ended_deliveries && !details.has_kept_all_events_since(before);
@@ -71,7 +71,7 @@ impl Comparison {
         match () {
             () if details.is_reloaded_since(before) => Self::Reloaded,
             () if last.is_recent(at) && !details.is_drained() => Self::TooSoon,
-            () if has_finished_all || details.has_finished_since(before) => Self::Finished,
+            () if is_drained_by_consumer || details.has_finished_since(before) => Self::Finished,
             () if may_acknowledge && has_checkpoint => Self::Finished,
             () if is_checkpoint_due => Self::Overdue,
             () if may_acknowledge && is_refilled && details.delivered > before.delivered => Self::MayBeWorking,

@@ -5,7 +5,7 @@ use crate::stalled::round::SubscriptionRound;
 /// The best available sign of a group's work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Evidence {
-    /// The details of this round show that the group has finished all events of its stream.
+    /// The details of this round show a live group without unfinished messages.
     Drained,
     /// The last details have this number of unfinished messages. It is 0 while a group reads ahead without finding an event.
     Unfinished(u64),
@@ -31,7 +31,7 @@ impl Evidence {
         }
     }
 
-    /// Returns whether something shows that the consumer is done. Metrics that stand still show neither this nor work.
+    /// Returns whether something shows that the consumer is done. A quiet group without details has no work, but is not idle.
     pub(super) fn is_idle(self) -> bool {
         match self {
             Self::Drained => true,

@@ -96,9 +96,9 @@ impl Series {
         }
     }
 
-    /// Returns whether a value meets `limit`, which closes the issue if one is open, and otherwise opens it.
+    /// Returns whether a value counts towards `limit`: the closing threshold if an issue is open, and otherwise the opening one.
     fn counts_towards(&self, limit: Limit, value: Value) -> bool {
-        // As in Prometheus, a ratio without traffic is not beyond any limit.
+        // As in Prometheus, a ratio without traffic opens no issue, and closes an open one.
         let is_met = if value.number.is_nan() { self.is_open() } else { limit.is_met(value.number) };
         match self.ratio() {
             _ if !value.is_partial => is_met,

@@ -57,11 +57,11 @@ impl SizeTracker {
         Self { saved, configured, ..Self::default() }
     }
 
-    /// Records the server's size. It counts as learned if it becomes unreadable.
+    /// Records the server's size. It is also learned, so it still counts if it becomes unreadable.
     pub(super) fn set_reported(&mut self, reported: Option<usize>) {
         self.reported = reported;
         match reported {
-            // A survivor that runs alone has not replaced its cluster.
+            // A survivor may run with `ClusterSize=1` during a recovery. The other nodes are still missing then.
             Some(0 | 1) if self.saved.voters().is_some() => {}
             Some(voters) => self.saved.learn(voters),
             None => {}
@@ -70,7 +70,7 @@ impl SizeTracker {
 
     /// Returns the number of voters beyond which dead ones count as retired.
     ///
-    /// The nodes outrank the configuration, except directly after an edit: a lower size retires the voters that are dead then.
+    /// For this number, the nodes' size wins over the configured one, except directly after an edit: a lower size retires the voters that are dead then.
     pub(super) fn retired_beyond(&self, size: &ClusterSize) -> Option<usize> {
         let is_lowered = |now: &usize| self.saved.configured.is_some_and(|before| before == 0 || before > *now);
         match (self.configured.filter(is_lowered), self.reported) {
@@ -86,15 +86,17 @@ impl SizeTracker {
         self.saved.configured = Some(self.configured.unwrap_or_default());
     }
 
-    /// Returns the largest known size.
+    /// Returns the [certain](Self::certain) size, or else the assumed one.
     pub(super) fn limit(&self) -> Option<usize> {
         self.certain().or(self.saved.voters())
     }
 
+    /// Returns the largest of the configured, the reported and the proven size.
     fn certain(&self) -> Option<usize> {
         self.configured.max(self.reported).max(self.proven())
     }
 
+    /// Returns the number of voters that have run together beyond the configured size, unless the server reports its size.
     fn proven(&self) -> Option<usize> {
         match self.reported {
             Some(_) => None,
@@ -106,7 +108,7 @@ impl SizeTracker {
     pub(super) fn observe(&mut self, views: &[&Gossip], entries: &Entries<'_>, members: &Members, uptimes: &[f64]) {
         let has_joined = |suspect: &mut Address| members.voters().any(|one| one.is_alive() && one.has_address(suspect));
         if self.saved.suspects.extract_if(.., has_joined).count() > 0 && self.certain().is_none() {
-            // That node replaces no other.
+            // A suspect has joined, so it was a missing voter and not a replacement.
             let voters = members.voters().count().min(self.saved.possible);
             if self.saved.voters().is_some_and(|assumed| assumed < voters) {
                 self.saved.estimate(voters);
@@ -161,7 +163,7 @@ impl SizeTracker {
         let size = match () {
             () if dead.is_empty() && self.saved.suspects.is_empty() => listed,
             () if !dead.is_empty() && new.is_empty() && uptimes.len() >= live.len() => listed,
-            () => live.len() | 1,
+            () => odd_at_least(live.len()),
         };
         self.saved.estimate(size);
         if listed > size {
@@ -172,7 +174,7 @@ impl SizeTracker {
         }
     }
 
-    /// Returns the size. `listed`: the number of configured addresses that belong to different voters, or may.
+    /// Returns the size. `listed`: the number of configured addresses that lead to a voter, or to an unknown node that is down.
     pub(super) fn size(&self, members: &Members, listed: usize) -> ClusterSize {
         let SizeMemory { possible, suspects, .. } = &self.saved;
         let assumed = self.saved.assumed();
@@ -184,7 +186,7 @@ impl SizeTracker {
             // A node that leads alone has no further voters. An even number of addresses probably includes a replica.
             (.., Assumed::Estimated(1)) => ClusterSize::new(live.max(1), SizeSource::Estimated),
             (.., Assumed::Estimated(voters)) => {
-                ClusterSize::new(voters.max(live).max(listed.saturating_sub(1) | 1), SizeSource::Estimated)
+                ClusterSize::new(voters.max(live).max(odd_at_least(listed.saturating_sub(1))), SizeSource::Estimated)
             }
             (.., Assumed::Unknown) => ClusterSize::new(members.voters().count().max(listed), SizeSource::Estimated),
         };
@@ -232,7 +234,7 @@ impl SizeTracker {
         if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible && !may_be_overlap {
             saved.learn(live);
         }
-        // The live voters of a lasting leader are a majority, so a larger size than twice their number, less one, is unlikely.
+        // The live voters of a lasting leader are a majority, so with n of them, a size above 2n - 1 is unlikely.
         let has_lasted = live > 1 && steady.led_since.is_some_and(|since| now - since >= LEADER_PROOF.as_secs_f64());
         if has_lasted && !is_certain && state.size.is_in_doubt && saved.voters() == Some(2 * live - 1) {
             saved.explain_all();
@@ -273,6 +275,10 @@ fn count_replaced(dead: &[&KnownMember], entries: &Entries<'_>, mut uptimes: Vec
         replaced += usize::from(start.zip(longest_uptime(entry)).is_some_and(|(uptime, longest)| *uptime < longest));
     }
     replaced.min(uptimes.len())
+}
+
+fn odd_at_least(number: usize) -> usize {
+    number | 1
 }
 
 fn live_voters(members: &Members) -> usize {

@@ -7,11 +7,12 @@ use tidegate_event::internal::{Shortage, Supply};
 
 /// The most events per second that an idle cluster writes, such as statistics and the reports of a scavenge.
 const IDLE_RATE: f64 = 0.5;
-/// The number of scrapes in a row with further events that show a client. The server's own bursts are shorter.
+/// After this number of scrapes in a row with unexplained events, a client is writing. The server's own bursts are shorter.
 const BUSY_SCRAPES: u32 = 3;
 /// The number of scrapes with events of unknown origin after which the coverage reports them.
 const UNCLEAR_SCRAPES: u32 = 8;
-/// The server's default number of threads for projections. With more projections, another one shows a write unless all are frozen.
+/// The server's default number of threads for projections. With at most that many projections, each can have blocked its own
+/// thread. With more, it is unlikely that all are frozen, so one of them would advance after a write.
 const THREADS: usize = 3;
 
 #[derive(Debug, Default)]
@@ -50,7 +51,7 @@ enum Traffic {
     Explained,
     /// There are new events, which may be system events. Frozen projections would look the same.
     Unknown,
-    /// Nothing was written.
+    /// There are no new events, and at most as many projections as threads.
     None,
 }
 
@@ -139,12 +140,12 @@ impl Writes {
 
 /// Returns the projections that should have advanced. `positions` has the highest first, and is not empty.
 fn select_behind(mut positions: Vec<(&str, f64)>, last_front: f64, traffic: Traffic) -> Vec<&str> {
-    let (_, middle) = positions[(positions.len() - 1) / 2];
+    let (_, median) = positions[(positions.len() - 1) / 2];
     // A projection beyond the highest position of the last scrape has followed the log.
     positions.retain(|(_, position)| *position <= last_front);
     if traffic != Traffic::ClientWrite {
         // Some projections also read links or deletions, so a few can stay ahead without a new write.
-        positions.retain(|(_, position)| *position < middle);
+        positions.retain(|(_, position)| *position < median);
     }
     positions.into_iter().map(|(name, _)| name).collect()
 }

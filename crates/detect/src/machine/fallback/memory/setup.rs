@@ -1,4 +1,4 @@
-//! Derives from the sizes of their memory where a server and its host source run. Neither of them reports it.
+//! Infers from memory sizes whether a server or its host source runs in a container. Neither of them reports that.
 //!
 //! `total` is always the host source's total in bytes; `None` if it is unknown.
 
@@ -9,7 +9,7 @@ use crate::machine::fallback::Host;
 
 /// The share of a machine's memory that Kurrent recommends as the heap limit.
 const RECOMMENDED_HEAP: Range<f64> = 0.595..0.605;
-/// The same, if it was computed from the advertised memory. The kernel reports a few percent less.
+/// The recommended share, if it was computed from the machine's advertised memory. The kernel reports a few percent less.
 const NOMINAL_HEAP: Range<f64> = 0.595..0.65;
 /// The bytes to which the kernel rounds a limit.
 const PAGE: f64 = 4096.0;
@@ -17,7 +17,7 @@ const PAGE: f64 = 4096.0;
 /// The limit of the server's memory.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Limit {
-    /// The server's values show none.
+    /// The server's values show no limit.
     None,
     /// Someone has set a heap limit. Up to 25.0, the server then looks as if it ran in a container of `apparent_size` bytes.
     HeapOnly { apparent_size: f64 },
@@ -81,8 +81,9 @@ impl Layout {
 
 /// Returns whether the heap limit was configured, and is not 75 % of a container's limit. The server reports both alike.
 ///
-/// People choose round numbers, so the round one of the two limits is the configured one. In doubt, it is the container's.
-/// A number is round if it is a whole number of MB, of MiB, or of percent of the total.
+/// A heap limit at the recommended share of the total counts as configured. Otherwise the round size is the configured one,
+/// because people choose round numbers. If both sizes are round, the container counts. A size is round if it is a whole
+/// number of MB, of MiB, or of percent of the total.
 fn is_heap_configured(heap: f64, container: f64, total: Option<f64>) -> bool {
     // A smaller total is the limit of the host source itself, so the machine's is unknown.
     let total = total.filter(|total| *total >= heap);

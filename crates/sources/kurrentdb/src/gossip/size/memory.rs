@@ -15,8 +15,9 @@ pub(crate) struct SizeMemory {
     /// These two are the saved form of [`Assumed`].
     assumed: Option<usize>,
     is_learned: bool,
-    /// The dead addresses that may be missing nodes, and the size if they are.
+    /// The dead addresses that may be missing nodes.
     pub(super) suspects: Vec<Address>,
+    /// The size if all suspects are missing nodes.
     pub(super) possible: usize,
     /// The seeds that are second addresses of members, or outdated.
     pub(super) harmless: Vec<Address>,
@@ -30,9 +31,10 @@ pub(crate) struct SizeMemory {
 pub(super) enum Assumed {
     /// No round has had a leader yet.
     Unknown,
-    /// A guess from the first round with a leader, or from a node that has joined since.
+    /// A guess from the first round with a leader, or from more voters in later rounds.
     Estimated(usize),
     /// The server has reported it, or the cluster was healthy with that many voters for several rounds.
+    /// Deleting voters from the configuration lowers it.
     Learned(usize),
 }
 
