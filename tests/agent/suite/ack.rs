@@ -67,14 +67,16 @@ async fn status_shows_the_kind_and_ack_needs_no_login_name() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_chat_names_each_step_in_the_order_of_their_times() {
     let (site, slack) = (Site::new(""), Slack::start().await);
-    let steps = [("boss", "2h"), ("team", "1h")].map(|(name, delay)| {
+    let steps = [("boss", "3h"), ("team", "2h")].map(|(name, delay)| {
         format!("[[integration]]\nname = '{name}'\nsink = 'webhook'\nurl = 'https://{name}.test'\nescalate_after = '{delay}'\n")
     });
     site.write("tidegate.toml", format!("{CONFIG}\n{}{}", steps.concat(), slack.integration("chat", "")));
     let agent = site.start();
     let message = || slack.service.all().iter().map(|one| one.body().to_string()).find(|text| text.contains("Memory"));
     wait_until("a message", || message().is_some()).await;
-    assert_contains(&message().expect("a message"), &["To team at 20", "UTC and to boss at 20"]);
+    let text = message().expect("a message");
+    assert_contains(&text, &["To pager at 20", "UTC and to team at 20"]);
+    assert!(text.split_once("to team at").is_some_and(|(_, rest)| rest.contains("to boss at")), "{text}");
     agent.stop().await;
 }
 

@@ -255,9 +255,9 @@ fn probe_reads_the_logs_with_the_rights_of_the_service() {
     let Some(machine) = Machine::new(&format!("state_dir = '/var/lib/tidegate'\n{tail}{CONSOLE}")) else { return };
     fs::create_dir(machine.path("lib/logs")).expect("created");
     machine.write("lib/logs/log20270101.json", "{}\n", 0o600);
-    assert_contains(&machine.run(ROOT, "check --probe", 1), &["permission denied"]);
+    assert_contains(&machine.run(ROOT, "check --probe", 0), &["cannot be read", "permission denied"]);
     machine.give("lib/logs/log20270101.json", ROOT, 0o640);
-    machine.run(ROOT, "check --probe", 0);
+    assert!(!machine.run(ROOT, "check --probe", 0).contains("denied"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

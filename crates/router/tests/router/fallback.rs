@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_detect::internal::{ServerFigures, ServerMemory, Usage};
+use tidegate_detect::internal::{METRICS_MISSING_REASON, ServerFigures, ServerMemory, Usage};
 use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{Event, Sample, Signal};
 use tidegate_router::CoverageState;
@@ -438,13 +438,20 @@ async fn figures_of_the_server_count_as_watched_while_it_responds() {
 
 #[tokio::test(start_paused = true)]
 async fn server_that_counts_the_cache_of_zfs_leaves_the_memory_unwatched() {
-    let mut node = Node::with_coverage(&[]).await;
-    node.server().memory.free = Some(0.6 * GIB);
-    node.pass(1).await;
-    assert_eq!(node.reasons("memory-usage").await, NONE);
-    node.is_host_up = false;
-    assert_eq!(node.pass(3).await, NONE);
-    assert_eq!(node.reasons("memory-usage").await, ["?"]);
+    for (free, is_watched) in [(8.0, true), (0.6, false)] {
+        let mut node = Node::with_coverage(&[]).await;
+        node.server().memory.free = Some(free * GIB);
+        node.pass(1).await;
+        assert_eq!(node.reasons("memory-usage").await, NONE);
+        node.is_host_up = false;
+        assert_eq!(node.pass(2).await, NONE);
+        // The source of the node agents reports this for a silent one.
+        let silent = Sample::new(METRICS_MISSING_REASON, resource("a").with_part("agent"), 1.0, "1", node.world.now());
+        node.router.handle.publish([Signal::from(silent.expect("finite"))]).await.expect("the router runs");
+        wait(2).await;
+        let reasons = node.reasons("memory-usage").await;
+        assert_eq!(reasons.is_empty(), is_watched, "{free}: {reasons:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
