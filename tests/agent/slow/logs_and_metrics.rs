@@ -1,7 +1,8 @@
-//! Follows `docs/tasks/send-logs-and-metrics.md`: a central agent and three node agents send to four services.
+//! Follows `docs/start.md`, with Jira as the pager: a central agent and three node agents send to four services.
 //!
 //! `install.sh` needs root, so `packaging/verify-node` tests it. Here, each node runs the files in its directory.
 
+use std::cell::RefCell;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -21,7 +22,7 @@ use crate::common::slack::{CHANNEL, Slack, TOKEN};
 use crate::common::terminal::run_at_terminal;
 use crate::common::{Ended, assert_contains, tidegate, wait_until};
 
-const PAGE: &str = include_str!("../../../docs/tasks/send-logs-and-metrics.md");
+const PAGE: &str = include_str!("../../../docs/start.md");
 const PACKAGE_DEFAULT: &str = include_str!("../../../examples/agent/packaging/tidegate.toml");
 const JIRA_KEY: &str = "01234567-89ab-cdef-0123-456789abcdef";
 /// The size of the database volume, which no volume of the test machine has.
@@ -38,6 +39,7 @@ struct User {
     node_port: ClosedPort,
     /// Stands for `/etc/tidegate`.
     central: Site,
+    service: RefCell<Option<Agent>>,
 }
 
 fn variable(name: &str) -> String {
@@ -78,6 +80,7 @@ impl User {
             status_port: ClosedPort::for_server(),
             node_port: ClosedPort::for_server(),
             central: Site::new(&PACKAGE_DEFAULT.replace("state_dir", "# state_dir")),
+            service: RefCell::default(),
         }
     }
 
@@ -110,15 +113,15 @@ impl User {
             ("Acknowledge button", "\n"),
             ("Send alerts", "jsm\n"),
             ("API key", &format!("{JIRA_KEY}\n")),
-            ("Send alerts", "cloudwatch-metrics\n"),
-            ("region", "eu-west-1\n"),
-            ("Send alerts", "cloudwatch-logs\n"),
-            ("region", "eu-west-1\n"),
             ("Send alerts", "\n"),
         ];
         let printed = output(run_at_terminal(self.command(&["init"]), &dialogue));
         let file = self.directory.path().join("tidegate.toml");
-        fs::write(&file, self.redirect(&read(&file))).expect("written");
+        let config = format!(
+            "state_dir = 'state'\n{}[detector.disk-usage]\nopen = {{ for = '1s' }}\n",
+            self.redirect(&read(&file))
+        );
+        fs::write(&file, config).expect("written");
         printed
     }
 
@@ -141,15 +144,16 @@ impl User {
         ] {
             config = config.replace(line, &format!("{line}\n{keys}"));
         }
-        format!("state_dir = 'state'\n{config}[detector.disk-usage]\nopen = {{ for = '1s' }}\n")
+        config
     }
 
     /// Returns a command of the page with the paths and addresses of this run.
     fn localise(&self, line: &str) -> String {
         let line = line.replace("/etc/tidegate/", &self.central.path("").display().to_string());
+        let line = line.replace("pagerduty-key slack-token", "jsm-key slack-token").replace("pagerduty", "jsm");
         (1..=3).fold(line.replace("central.example.net", &self.node_port.address().to_string()), |line, node| {
             let directory = self.nodes.address(node).to_string().replace(':', "-");
-            line.replace(&format!("db{node}-2113"), &directory).replace(&format!(" db{node}"), " 127.0.0.1")
+            line.replace(&format!("node{node}-2113"), &directory).replace(&format!(" node{node}"), " 127.0.0.1")
         })
     }
 
@@ -170,29 +174,60 @@ impl User {
         (site.start(), site)
     }
 
-    /// Runs the commands of the page, and returns the node agents.
-    fn follow_page(&self) -> Vec<(Agent, Site)> {
+    /// Runs the commands of the page and saves its files. Returns the node agents.
+    async fn follow_page(&self) -> Vec<(Agent, Site)> {
         let (mut printed, mut agents) = (String::new(), Vec::new());
-        let blocks = PAGE.split("```").filter_map(|block| block.strip_prefix("sh\n"));
-        for line in blocks.flat_map(str::lines).map(|line| self.localise(line)) {
-            let words: Vec<_> = line.trim_start_matches("sudo ").split(' ').collect();
-            if matches!(words[0], "aws" | "scp") {
-                assert_contains(&printed, &[&line]);
-            }
-            match &words[..] {
-                ["tidegate", "init"] => printed += &self.init(),
-                ["tidegate", words @ ..] => printed += &output(Ended::of(&mut self.command(words))),
-                ["aws", ..] => _ = self.aws(&line),
-                ["install", "-m", _, "-g", _, files @ .., _] => {
-                    for file in files {
-                        self.central.write(file, read(&self.directory.path().join(file)));
+        for (language, block) in PAGE.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')) {
+            match language {
+                "json" => fs::write(self.directory.path().join("tidegate-policy.json"), block).expect("written"),
+                "toml" => {
+                    let config = read(&self.central.path("tidegate.toml")) + &self.redirect(block);
+                    self.central.write("tidegate.toml", config);
+                }
+                "sh" => {
+                    for line in block.replace("\\\n", "").lines() {
+                        self.run_line(&self.localise(line), &mut printed, &mut agents).await;
                     }
                 }
-                ["scp", "-r", directory, ..] => agents.push(self.start_node(directory)),
-                _ => panic!("the test cannot run {line}"),
+                _ => {}
             }
         }
         agents
+    }
+
+    async fn run_line(&self, line: &str, printed: &mut String, agents: &mut Vec<(Agent, Site)>) {
+        let words: Vec<_> = line.split(' ').collect();
+        match &words[..] {
+            // The test `tutorial` and the scripts in `packaging` run these.
+            ["examples/agent/packaging/package" | "cp" | "mkdir" | "cd" | "for" | "printf", ..]
+            | ["sudo", "apt", ..]
+            | ["tidegate", "demo" | "health", ..]
+            | ["tidegate", "test", "jsm", ..] => {}
+            ["tidegate", "init"] => *printed += &self.init(),
+            ["tidegate", words @ ..] | ["sudo", "tidegate", words @ ..]
+                if words[0] == "init" || !line.starts_with("sudo") =>
+            {
+                *printed += &output(Ended::of(&mut self.command(words)));
+            }
+            ["sudo", "tidegate", words @ ..] => _ = output(self.central.run(words)),
+            ["sudo", "install", "-m", _, "-g", _, files @ .., _] => {
+                for file in files {
+                    self.central.write(file, read(&self.directory.path().join(file)));
+                }
+            }
+            ["sudo", "systemctl", "restart", "tidegate"] => {
+                let agent = self.central.start();
+                agent.wait_until_started().await;
+                self.service.replace(Some(agent));
+            }
+            ["aws", ..] => _ = self.aws(line),
+            ["scp", "-r", directory, ..] => {
+                assert_contains(printed, &[line]);
+                agents.push(self.start_node(directory));
+            }
+            ["rm", "-r", directory] => fs::remove_dir_all(self.directory.path().join(directory)).expect("deleted"),
+            _ => panic!("the test cannot run {line}"),
+        }
     }
 
     /// Waits until Slack and Jira each have one alert with all these texts, and it has this state.
@@ -233,9 +268,8 @@ impl User {
 async fn alerts_metrics_and_the_log_of_each_node_arrive() {
     let user = User::new().await;
     user.aws("aws iam create-role --role-name ROLE --assume-role-policy-document {}");
-    let central = user.central.start();
-    central.wait_until_started().await;
-    let agents = user.follow_page();
+    let agents = user.follow_page().await;
+    let central = user.service.take().expect("started");
     assert_eq!(agents.len(), 3);
     let nodes = [1, 2, 3].map(|node| user.nodes.address(node).to_string());
 

@@ -253,6 +253,22 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
     let policies = in_manual.filter(|block| block.contains("Statement"));
     let expected: serde_json::Value = policies.map(|policy| statements(policy)[0].clone()).collect();
     assert_eq!(statements(&fs::read_to_string(site.path("tidegate-policy-2.json")).expect("written")), expected);
+    let in_tutorial = crate::manual::blocks(include_str!("../../../docs/start.md"), "json").next();
+    assert_eq!(statements(in_tutorial.expect("a policy")), expected);
+}
+
+#[test]
+fn pager_waits_only_next_to_a_chat() {
+    let chats =
+        ["slack=C1", "discord", "teams", "google-chat", "telegram=1", "ntfy=a", "email=a.test,a@a.test,b@a.test"];
+    let others = [("console", "pagerduty"), ("webhook=https://a.test", "pagerduty"), ("opsgenie", "pagerduty")];
+    let waiting = chats.into_iter().zip(["pagerduty", "opsgenie", "jsm"].into_iter().cycle());
+    for ((first, pager), waits) in waiting.map(|pair| (pair, true)).chain(others.map(|pair| (pair, false))) {
+        let site = Site::new("");
+        let path = site.path("first.toml").display().to_string();
+        assert_eq!(run(&["init", &path, "--integration", first, "--integration", pager]).code, Some(0), "{first}");
+        assert_eq!(fs::read_to_string(path).expect("written").contains("\nescalate_after"), waits, "{first} {pager}");
+    }
 }
 
 #[test]

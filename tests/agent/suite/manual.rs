@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use tidegate_harness::manual::{check_generated, pages, table};
 
-use crate::common::{Ended, assert_contains, run, tidegate};
+use crate::common::{assert_contains, run};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
@@ -22,15 +22,6 @@ fn subcommands(help: &str) -> Vec<&str> {
     lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
 
-/// Returns the sections with the help of a command and its subcommands.
-fn help_sections(command: &[&str]) -> String {
-    let help = Ended::of(tidegate(command).arg("--help").env("COLUMNS", "100")).stdout;
-    let text = help.lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
-    let nested: String =
-        subcommands(&help).into_iter().map(|name| help_sections(&[command, &[name]].concat())).collect();
-    format!("## tidegate {}\n\n```text\n{text}\n```\n\n{nested}", command.join(" "))
-}
-
 #[test]
 fn commands_in_the_manual_are_current() {
     let help = run(&["--help"]).stdout;
@@ -38,10 +29,9 @@ fn commands_in_the_manual_are_current() {
     assert!(names.len() > 20, "{help}");
     let row = |name: &&str| {
         let purpose = run(&[name, "-h"]).stdout.lines().next().expect("a description").to_owned();
-        [format!("[`tidegate {name}`](reference/flags.md#tidegate-{name})"), purpose]
+        [format!("`tidegate {name}`"), purpose]
     };
     check_generated("commands", &table(["Command", "Purpose"], names.iter().map(row)));
-    check_generated("flags", &names.iter().map(|name| help_sections(&[name])).collect::<String>());
 }
 
 #[test]

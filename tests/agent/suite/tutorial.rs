@@ -1,4 +1,5 @@
-//! Follows the README and `docs/start.md` through one outage, and compares all output with the files in `tutorial/expected`.
+//! Follows the alerts of `docs/start.md` through one outage, and compares all output with the files in `tutorial/expected`.
+//! The slow test `logs_and_metrics` follows the whole tutorial, and `packaging/verify-service` tests the package under systemd.
 //!
 //! `TIDEGATE_GOLDEN=1` writes the files that differ, and then the manual's samples.
 
@@ -19,7 +20,7 @@ use self::transcript::{Transcript, expected, slack_text, stdout};
 use crate::common::services::ROUTING_KEY;
 use crate::common::slack::{CHANNEL, TOKEN};
 use crate::common::terminal::run_at_terminal;
-use crate::common::{Ended, Process, tidegate, wait_until};
+use crate::common::{Ended, Process, assert_contains, tidegate, wait_until};
 use crate::manual::blocks;
 
 const README: &str = include_str!("../../../README.md");
@@ -34,6 +35,11 @@ fn commands(page: &str) -> Vec<String> {
         .collect()
 }
 
+/// Returns the commands of the tutorial up to the working alerts.
+fn commands_for_alerts() -> Vec<String> {
+    commands(START.split_once("\n## Metrics and logs").expect("two parts").0)
+}
+
 /// A new user in a new directory.
 struct User {
     services: Services,
@@ -45,7 +51,7 @@ impl User {
     fn command(&self, line: &str) -> Command {
         // The mock has only one user.
         let line = line.replace("https://node1:2113", &self.services.nodes.urls()[0]).replace("admin", "tidegate");
-        let mut command = tidegate(&line.split(' ').skip(1).collect::<Vec<_>>());
+        let mut command = tidegate(&line.trim_start_matches("sudo ").split(' ').skip(1).collect::<Vec<_>>());
         command.current_dir(&self.directory).env_clear().env("USER", "anna");
         command
     }
@@ -67,8 +73,15 @@ impl User {
         (process, opening)
     }
 
-    fn stop(&self, name: &str, (process, opening): (Process, String)) {
-        process.signal(Signal::INT);
+    /// Starts the agent as systemd does, but with the file in the user's directory.
+    fn start_service(&self) -> (Process, String) {
+        let mut process = Process::of(self.command("tidegate run").env("INVOCATION_ID", "1").spawn().expect("started"));
+        let opening = process.read_log_until("\n\n");
+        (process, opening)
+    }
+
+    fn stop(&self, name: &str, signal: Signal, (process, opening): (Process, String)) {
+        process.signal(signal);
         let mut ended = process.wait();
         ended.stderr.insert_str(0, &opening);
         self.transcript.check_command(name, &format!("tidegate {name}"), &ended);
@@ -104,7 +117,8 @@ impl User {
 
     /// Checks the body that the command pipes to `curl`. The mock cannot create users.
     fn create_database_user(&self, line: &str) {
-        let (command, _) = line.split_once("| curl ").expect("a request");
+        let (command, request) = line.split_once("| curl ").expect("a request");
+        assert_contains(&expected("init"), &[command.trim(), request]);
         let output = Command::new("sh").args(["-c", command]).current_dir(&self.directory).output().expect("started");
         let user: Value = serde_json::from_slice(&output.stdout).expect("JSON");
         assert_eq!(
@@ -123,7 +137,7 @@ impl User {
         wait_until("an alert", || self.alert().is_some()).await;
         let alert = slack_text(&self.alert().expect("an alert").history[0]);
         self.transcript.check("alert", &alert);
-        self.run("ack", alert.split('`').find(|code| code.starts_with("tidegate ack")).expect("a command"));
+        self.run("ack", alert.split('`').find(|code| code.starts_with("sudo tidegate ack")).expect("a command"));
         wait_until("an edit", || self.alert().is_some_and(|alert| alert.text().starts_with("Acknowledged"))).await;
         self.services.start_follower();
         wait_until("the end", || self.alert().is_some_and(|alert| alert.text().starts_with("Resolved"))).await;
@@ -140,15 +154,17 @@ async fn each_command_and_message_has_the_expected_text() {
     fs::write(directory.path().join("ca.crt"), services.nodes.ca_pem()).expect("written");
     let user = User { transcript: Transcript::new(&services, directory.path()), services, directory };
     let mut agent = None;
-    for line in &commands(START) {
-        match line.split(' ').collect::<Vec<_>>()[..] {
+    for line in &commands_for_alerts() {
+        match line.trim_start_matches("sudo ").split(' ').collect::<Vec<_>>()[..] {
+            ["examples/agent/packaging/package" | "apt" | "cp" | "mkdir" | "cd", ..] => {}
             ["printf", ..] => user.create_database_user(line),
-            ["tidegate", "demo"] => user.stop("demo", user.start(line)),
+            ["install", ..] => assert_contains(&expected("init"), &[line]),
+            ["tidegate", "demo"] => user.stop("demo", Signal::INT, user.start(line)),
             ["tidegate", "health", ..] => user.answer("health", line, &[("assword", &format!("{PASSWORD}\n"))]),
             ["tidegate", "init"] => user.init(line),
             ["tidegate", "test", "pagerduty", ..] => user.run("test-pager", &format!("{line} --for 1s")),
-            ["tidegate", "run"] => {
-                agent = Some(user.start(line));
+            ["systemctl", "restart", "tidegate"] => {
+                agent = Some(user.start_service());
                 wait_until("the first data", || Ended::of(&mut user.command("tidegate health")).code == Some(0)).await;
             }
             ["tidegate", name, ..] => user.run(name, line),
@@ -157,7 +173,7 @@ async fn each_command_and_message_has_the_expected_text() {
     }
     let test_pages = user.services.pager.alerts().len();
     user.handle_outage().await;
-    user.stop("run", agent.expect("an agent"));
+    user.stop("run", Signal::TERM, agent.expect("an agent"));
     let messages: Vec<_> = user.services.slack.service.all().iter().map(|message| slack_text(message.body())).collect();
     user.transcript.check("slack", &messages.join("\n---\n\n"));
     let pages = user.services.pager.alerts();
@@ -166,7 +182,9 @@ async fn each_command_and_message_has_the_expected_text() {
 
 #[test]
 fn it_has_each_command_of_the_readme() {
-    let (readme, tutorial) = (commands(README), commands(START));
+    let (readme, mut tutorial) = (commands(README), commands_for_alerts());
+    // The service runs this command.
+    tutorial.push("tidegate run".to_owned());
     let untested: Vec<_> = readme.iter().filter(|line| !tutorial.contains(line)).collect();
     assert_eq!(untested, ["cargo test --workspace"]);
 }

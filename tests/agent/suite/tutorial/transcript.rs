@@ -31,6 +31,8 @@ impl Transcript {
     pub(super) fn new(services: &Services, directory: &Path) -> Self {
         let mut names = vec![
             (services.status_port.address().to_string(), "127.0.0.1:2115".to_owned()),
+            // The real service's file needs no flag.
+            (format!(" --config {}", directory.join("tidegate.toml").display()), String::new()),
             (directory.display().to_string(), "/home/anna/tidegate".to_owned()),
             ("on 127.0.0.1: ".to_owned(), format!("on node{FOLLOWER}: ")),
         ];
