@@ -13,14 +13,15 @@
 //! *The machine's* figure is the host source's total minus the free memory that the server reports. *The server's own* is
 //! [`ServerMemory::usage`], which counts for a node without a host source. [`Memory::replacement`] has the exceptions.
 //!
-//! The server does not replace the host source if it showed much more used memory at their last comparison. On ZFS, only the
-//! server counts the cache as used, so each pause of the node agent would page.
+//! The node has no figure if the server showed much more used memory than the host source: see [`comparison`].
 
+mod comparison;
 mod setup;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::system;
 
+use self::comparison::{Comparison, is_clearly_above};
 use self::setup::{Layout, Limit};
 use super::{Freshness, Host, Selection, evidence};
 use crate::machine::{ServerMemory, Usage};
@@ -33,17 +34,14 @@ const AGREEMENT: f64 = 0.02;
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     pub(super) total: Option<f64>,
-    /// When the used memory was measured.
+    /// The arrival times of the used memory.
     pub(super) used: Freshness,
     /// The used bytes, until they are compared with the server's figures.
     new_used: Option<f64>,
     /// Whether the server's process was larger than all used memory, because it includes mapped files.
     has_mapped_files: bool,
-    /// The [replacement](Self::replacement) from the server's last response.
-    last_replacement: Option<Usage>,
-    /// Whether the replacement was clearly above the used bytes at their last comparison.
-    is_server_too_high: bool,
-    /// Whether the server's figures have replaced those of the host source since that stopped.
+    comparison: Comparison,
+    /// Whether the server's figures have been used since the host source stopped.
     is_replaced: bool,
 }
 
@@ -64,29 +62,16 @@ impl Memory {
         let layout = Layout::of(server, limit, total, host);
         let has_part = select_parts(server, limit, layout, selection);
         let usage = self.replacement(server, limit, total, has_part);
-        let is_host_current = selection.is_current(&self.used);
-        // An old measurement, such as the last one before a reboot, is not comparable.
-        if is_host_current && let Some((used, usage)) = new_used.zip(usage) {
-            self.compare(used, usage);
-        }
-        self.last_replacement = usage;
+        self.comparison.record(usage, new_used);
 
-        match usage {
-            _ if is_host_current || host == Host::Awaited => self.is_replaced = false,
-            // The server's figures show nothing about the container of the host source.
-            _ if layout == Layout::HostSourceInContainer => self.is_replaced = false,
-            Some(usage) if !self.is_server_too_high => self.replace(usage, selection),
-            Some(_) | None => {}
+        // The server's figures show nothing about the container of a host source.
+        let is_left_to_host =
+            host == Host::Awaited || selection.is_current(&self.used) || layout == Layout::HostSourceInContainer;
+        match (is_left_to_host, usage) {
+            (true, _) => self.is_replaced = false,
+            (false, Some(usage)) if !self.comparison.is_server_too_high() => self.replace(usage, selection),
+            (false, Some(_) | None) => {}
         }
-    }
-
-    /// Compares the host source's `used` bytes with the responses before and after that measurement.
-    ///
-    /// The server is too high only if both responses are. If only the later one is, the memory may have filled after the
-    /// measurement, and the kernel may have killed the node agent.
-    fn compare(&mut self, used: f64, after: Usage) {
-        let was_above = self.last_replacement.is_none_or(|before| is_clearly_above(before, used));
-        self.is_server_too_high = was_above && is_clearly_above(after, used);
     }
 
     /// Returns the server's figure for the memory that the host source measures. `total` is the size of that memory.
@@ -118,11 +103,6 @@ impl Memory {
             add(selection, None, usage);
         }
     }
-}
-
-/// Returns whether a figure of the server is higher than the host source's `used` bytes, by more than 10 % of the memory.
-fn is_clearly_above(usage: Usage, used: f64) -> bool {
-    usage.used > used + usage.size * ServerMemory::TOLERANCE
 }
 
 /// Returns the usage of a machine with `size` bytes; `None` if the server reports no free memory.

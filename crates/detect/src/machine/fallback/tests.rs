@@ -114,6 +114,8 @@ fn memory_of_each_setup() {
         ),
         ("the server reports nothing", ServerMemory::default(), half, "", ""),
         ("both in one container", container(3.0, 4.0), usage(3.1, 4.0), "", "3.0/4.0"),
+        // A known limit: the server has no figure without those files, so the memory is not watched.
+        ("both in one container, with mapped files", container(3.0, 4.0), usage(2.4, 4.0), "", ""),
         ("the process includes mapped files", container(15.3, 16.0), half, "", "8.0/16.0"),
         ("the server in a container", container(3.9, 4.0), half, "container 3.9/4.0", "container 3.9/4.0, 8.0/16.0"),
         ("the host source in a container", configured(7.0), usage(0.1, 0.5), "machine 9.0/16.0", "machine 9.0/16.0"),
@@ -153,20 +155,25 @@ fn memory_without_any_sample_of_the_host_source() {
 }
 
 #[test]
-fn only_the_last_comparison_at_one_time_rejects_the_server() {
-    let (half, full) = (Some(usage(8.0, 16.0)), unlimited(0.2));
-    let mut run = Run::new();
-    run.memory(3, unlimited(8.0), half);
-    assert_eq!(run.memory(5, full, None), "15.8/16.0", "the memory fills, and ends the node agent");
-    run.memory(3, full, half);
-    assert_eq!(run.memory(5, full, None), "", "the cache has grown");
-    run.memory(3, unlimited(8.0), half);
-    assert_eq!(run.memory(5, full, None), "15.8/16.0", "the cache has shrunk");
-
-    run.memory(3, unlimited(8.0), half);
-    run.memory(1, unlimited(8.0), Some(usage(1.0, 16.0)));
-    run.second += 120;
-    assert_eq!(run.memory(1, full, None), "15.8/16.0", "only the server returns after a reboot");
+fn full_memory_after_each_history_of_comparisons() {
+    // The history has rounds, and the used GiB of the server and the host source. Then the node agent stops, and the
+    // server reports 15.8 GiB.
+    for (situation, history, is_selected) in [
+        ("the memory fills, and ends the node agent", &[(5, 8.0, 8.0)][..], true),
+        ("the same just after the start of the agent", &[(1, 8.0, 8.0)], true),
+        ("it fills steadily", &[(3, 2.0, 2.0), (1, 4.0, 4.0), (1, 7.0, 7.0), (1, 10.0, 10.0), (1, 13.0, 13.0)], true),
+        ("the host source last measured during a reboot", &[(5, 8.0, 8.0), (1, 8.0, 1.0)], true),
+        ("the cache has shrunk", &[(5, 15.0, 8.0), (1, 8.0, 8.0)], true),
+        ("the cache has grown", &[(5, 8.0, 8.0), (2, 15.0, 8.0)], false),
+        // A known limit: on ZFS, the server's figure is the same if the memory really fills.
+        ("the cache is always large", &[(5, 15.0, 8.0)], false),
+    ] {
+        let mut run = Run::new();
+        for &(rounds, server, host) in history {
+            run.memory(rounds, unlimited(16.0 - server), Some(usage(host, 16.0)));
+        }
+        assert_eq!(run.memory(5, unlimited(0.2), None), if is_selected { "15.8/16.0" } else { "" }, "{situation}");
+    }
 }
 
 #[test]
