@@ -44,7 +44,7 @@ impl Essentials {
             "tidegate.core_load" => of_node("core_load", value, "1"),
             "kurrentdb.sys_cpu" => of_node("cpu_usage", value, "%"),
             system::MEMORY_USED => of_node("memory_used", value, "By"),
-            "system.memory.available" => of_node("memory_available", value, "By"),
+            system::MEMORY_AVAILABLE => of_node("memory_available", value, "By"),
             "tidegate.memory_usage" => of_node("memory_usage", value * 100.0, "%"),
             system::VOLUME_USED => of_node("disk_used", value, "By"),
             "tidegate.disk_usage" => of_node("disk_usage", value * 100.0, "%"),

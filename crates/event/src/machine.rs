@@ -14,6 +14,8 @@ pub mod system {
     pub const MEMORY_TOTAL: &str = "system.memory.total";
     /// The used memory in bytes, without the page cache.
     pub const MEMORY_USED: &str = "system.memory.used";
+    /// The memory in bytes that is not used.
+    pub const MEMORY_AVAILABLE: &str = "system.memory.available";
     /// The size of a volume in bytes.
     pub const VOLUME_SIZE: &str = "system.filesystem.size";
     /// The used bytes of a volume.

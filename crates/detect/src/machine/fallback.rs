@@ -60,8 +60,9 @@ struct Node {
     heap_limit: Option<f64>,
     /// Whether that limit has ever changed while the host source did not measure the memory.
     may_be_resized: bool,
-    /// When the host source has measured the load, and its number of cores.
+    /// The arrival times of the host source's load.
     load: Freshness,
+    /// The host source's number of cores.
     cores: Option<f64>,
     memory: Memory,
     volumes: Volumes,

@@ -180,7 +180,7 @@ impl Signals<'_> {
         };
         self.add_bytes(system::MEMORY_TOTAL, None, memory.total);
         self.add_bytes(system::MEMORY_USED, None, memory.used);
-        self.add_bytes("system.memory.available", None, memory.total.saturating_sub(memory.used));
+        self.add_bytes(system::MEMORY_AVAILABLE, None, memory.total.saturating_sub(memory.used));
         if let Some(swap) = memory.swap {
             self.add_bytes("system.paging.total", None, swap.total);
             self.add_bytes("system.paging.used", None, swap.used);

@@ -143,5 +143,5 @@ fn select_parts(server: &ServerMemory, limit: Limit, layout: Layout, selection: 
 fn add(selection: &mut Selection<'_>, part: Option<&str>, usage: Usage) {
     selection.add(system::MEMORY_TOTAL, part, usage.size, "By");
     selection.add(system::MEMORY_USED, part, usage.used, "By");
-    selection.add("system.memory.available", part, usage.free(), "By");
+    selection.add(system::MEMORY_AVAILABLE, part, usage.free(), "By");
 }

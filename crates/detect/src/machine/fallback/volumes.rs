@@ -152,7 +152,7 @@ impl ServerVolume {
         }
     }
 
-    /// Chooses its name. That stays while it has an issue that the host source does not measure.
+    /// Chooses the volume's name. The name does not change while it has an issue that the host source does not measure.
     fn rename(&mut self, path: &Name, of_host: &HostVolumes, host: Host, selection: &Selection<'_>) {
         let has_issue = |name: &str| issues(name, selection).next().is_some();
         if !of_host.contains_key(&self.name) && has_issue(&self.name) {
@@ -166,7 +166,9 @@ impl ServerVolume {
         };
     }
 
-    /// Selects its figures unless the host source measures it. While that is awaited, only a volume with an issue is due.
+    /// Selects the volume's figures unless the host source measures it.
+    ///
+    /// While the host source is awaited, only a volume with an open issue is selected.
     fn select(&mut self, usage: Usage, of_host: &HostVolumes, host: Host, selection: &mut Selection<'_>) {
         let is_measured = of_host.get(&self.name).is_some_and(|volume| selection.is_current(&volume.freshness));
         // The server reports no inodes, so its figures would resolve such an issue.

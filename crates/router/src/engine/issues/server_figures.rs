@@ -8,7 +8,7 @@ use super::readers::Provenance;
 use crate::engine::effects::Effects;
 
 impl Issues {
-    /// Shows the detectors those figures of a server that no host source measures.
+    /// Sends the detectors the server figures that no host source measures.
     pub(super) fn take_server_figures(&mut self, carrier: &Sample, figures: &ServerFigures, effects: &mut Effects) {
         let now = self.clock.now();
         let Selected { signals, ended, database_volumes } = self.fallback.select(carrier, figures, &self.ledger, now);

@@ -70,7 +70,8 @@ impl SizeTracker {
 
     /// Returns the number of voters beyond which dead ones count as retired.
     ///
-    /// For this number, the nodes' size wins over the configured one, except directly after an edit: a lower size retires the voters that are dead then.
+    /// The size that the nodes report takes precedence over the configured size. But directly after the configured size was
+    /// lowered, it applies, and retires the voters that are dead at that time.
     pub(super) fn retired_beyond(&self, size: &ClusterSize) -> Option<usize> {
         let is_lowered = |now: &usize| self.saved.configured.is_some_and(|before| before == 0 || before > *now);
         match (self.configured.filter(is_lowered), self.reported) {

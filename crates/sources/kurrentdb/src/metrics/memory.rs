@@ -62,7 +62,7 @@ impl MemoryValues {
             output.figures.memory.usage = Some(usage);
             output.add(system::MEMORY_TOTAL, None, usage.size, "By");
             output.add(system::MEMORY_USED, None, usage.used, "By");
-            return output.add("system.memory.available", None, usage.free(), "By");
+            return output.add(system::MEMORY_AVAILABLE, None, usage.free(), "By");
         }
         match total {
             Some(total) => output.add(system::MEMORY_TOTAL, None, total, "By"),
@@ -88,7 +88,7 @@ impl MemoryValues {
                 if let Some(total) = total {
                     add_used(output, total, free);
                 }
-                output.add("system.memory.available", None, free, "By");
+                output.add(system::MEMORY_AVAILABLE, None, free, "By");
             }
         }
     }

@@ -52,7 +52,7 @@ enum Traffic {
     /// There are new events, which may be system events. Frozen projections would look the same.
     Unknown,
     /// There are no new events, and at most as many projections as threads.
-    None,
+    Quiet,
 }
 
 /// The difference between two scrapes.
@@ -105,7 +105,7 @@ impl Change {
             () if busy >= BUSY_SCRAPES => Traffic::ClientWrite,
             () if are_all_own && projections > THREADS => Traffic::Explained,
             () if self.has_events => Traffic::Unknown,
-            () => Traffic::None,
+            () => Traffic::Quiet,
         }
     }
 }
@@ -125,7 +125,7 @@ impl Writes {
         self.unclear = match traffic {
             Traffic::ClientWrite | Traffic::Explained => 0,
             Traffic::Unknown => self.unclear.saturating_add(1),
-            Traffic::None => self.unclear,
+            Traffic::Quiet => self.unclear,
         };
         select_behind(positions, last.1, traffic)
     }
@@ -193,7 +193,7 @@ mod tests {
             ("checkpoints", own, 0, 4, Traffic::Explained),
             ("checkpoints, with a thread for each projection", own, 0, 3, Traffic::Unknown),
             ("growth of the log without a count", Change { events: None, ..events }, 0, 4, Traffic::Explained),
-            ("an empty append", Change { appends: 1.0, ..quiet }, 0, 1, Traffic::None),
+            ("an empty append", Change { appends: 1.0, ..quiet }, 0, 1, Traffic::Quiet),
         ] {
             assert_eq!(change.traffic(busy, projections), expected, "{name}");
         }

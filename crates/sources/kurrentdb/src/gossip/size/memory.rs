@@ -100,7 +100,7 @@ impl SizeMemory {
         add(&mut self.suspects, address);
     }
 
-    /// Records that an address is no missing node.
+    /// Records that an address is not a missing node.
     pub(super) fn explain(&mut self, address: &Address) {
         self.suspects.retain(|suspect| suspect != address);
         add(&mut self.harmless, address);
