@@ -13,7 +13,7 @@
 //! *The machine's* figure is the host source's total minus the free memory that the server reports. *The server's own* is
 //! [`ServerMemory::usage`], which counts for a node without a host source. [`Memory::replacement`] has the exceptions.
 //!
-//! The node has no figure if the server showed much more used memory than the host source: see [`comparison`].
+//! The node has no figure if the server showed full memory while the host source measured much less: see [`comparison`].
 
 mod comparison;
 mod setup;
@@ -69,7 +69,7 @@ impl Memory {
             host == Host::Awaited || selection.is_current(&self.used) || layout == Layout::HostSourceInContainer;
         match (is_left_to_host, usage) {
             (true, _) => self.is_replaced = false,
-            (false, Some(usage)) if !self.comparison.is_server_too_high() => self.replace(usage, selection),
+            (false, Some(usage)) if self.comparison.is_server_usable() => self.replace(usage, selection),
             (false, Some(_) | None) => {}
         }
     }

@@ -103,8 +103,11 @@ fn memory_of_each_setup() {
     for (setup, server, host, while_up, while_down) in [
         ("both on the machine", unlimited(7.0), half, "", "9.0/16.0"),
         ("the server reports no free memory", ServerMemory { free: None, ..configured(7.0) }, half, "", "9.0/16.0"),
-        ("the server shows 9 % more", unlimited(6.5), half, "", "9.5/16.0"),
-        ("the server counts the cache of ZFS", unlimited(6.3), half, "", ""),
+        // A known limit: if the difference is a cache, the page is false.
+        ("the server is full, and shows 9 % more", unlimited(1.0), usage(13.5, 16.0), "", "15.0/16.0"),
+        ("the server is full with the cache of ZFS", unlimited(1.0), usage(13.3, 16.0), "", ""),
+        ("the server is at 91 % with that cache", unlimited(1.5), half, "", ""),
+        ("the server is at 89 % with that cache", unlimited(1.7), half, "", "14.3/16.0"),
         (
             "the same next to a container",
             ServerMemory { free: Some(GIB), ..container(3.0, 4.0) },
@@ -115,7 +118,7 @@ fn memory_of_each_setup() {
         ("the server reports nothing", ServerMemory::default(), half, "", ""),
         ("both in one container", container(3.0, 4.0), usage(3.1, 4.0), "", "3.0/4.0"),
         // A known limit: the server has no figure without those files, so the memory is not watched.
-        ("both in one container, with mapped files", container(3.0, 4.0), usage(2.4, 4.0), "", ""),
+        ("both in one container, with mapped files", container(3.9, 4.0), usage(2.4, 4.0), "", ""),
         ("the process includes mapped files", container(15.3, 16.0), half, "", "8.0/16.0"),
         ("the server in a container", container(3.9, 4.0), half, "container 3.9/4.0", "container 3.9/4.0, 8.0/16.0"),
         ("the host source in a container", configured(7.0), usage(0.1, 0.5), "machine 9.0/16.0", "machine 9.0/16.0"),
@@ -161,8 +164,12 @@ fn full_memory_after_each_history_of_comparisons() {
     for (situation, history, is_selected) in [
         ("the memory fills, and ends the node agent", &[(5, 8.0, 8.0)][..], true),
         ("the same just after the start of the agent", &[(1, 8.0, 8.0)], true),
+        ("the same, and its last measurement arrives late", &[(5, 8.0, 8.0), (1, 15.8, 8.0)], true),
         ("it fills steadily", &[(3, 2.0, 2.0), (1, 4.0, 4.0), (1, 7.0, 7.0), (1, 10.0, 10.0), (1, 13.0, 13.0)], true),
-        ("the host source last measured during a reboot", &[(5, 8.0, 8.0), (1, 8.0, 1.0)], true),
+        ("the host source last measured during a reboot", &[(5, 15.0, 15.0), (1, 15.0, 1.0)], true),
+        ("the server is in a crash loop", &[(5, 13.0, 13.0), (4, 13.0, 2.0)], true),
+        // A known limit: if only the cache has grown while the node agent is down, the page is false.
+        ("the cache is small", &[(5, 9.6, 7.2)], true),
         ("the cache has shrunk", &[(5, 15.0, 8.0), (1, 8.0, 8.0)], true),
         ("the cache has grown", &[(5, 8.0, 8.0), (2, 15.0, 8.0)], false),
         // A known limit: on ZFS, the server's figure is the same if the memory really fills.

@@ -1,20 +1,23 @@
 //! Compares the used memory of a server with that of the host source.
 //!
 //! On ZFS, only the server counts the cache as used. If its figure replaced the host source's, each pause of the node agent
-//! would page.
+//! would page. A figure that is too high, but not [`FULL`], still counts: it does not page, and shows when the memory fills.
 
 use crate::machine::{ServerMemory, Usage};
+
+/// The share above which `memory-usage` opens by default.
+const FULL: f64 = 0.9;
 
 /// The result of the latest comparisons.
 #[derive(Debug, Default, Clone, Copy)]
 enum Verdict {
-    /// The server was not higher at the last comparison, or there was no comparison.
+    /// The server was not falsely full at the last comparison, or there was no comparison.
     #[default]
-    NotHigher,
-    /// The server was higher at the last comparison only. The host source may have measured during a restart of the server.
-    HigherOnce,
-    /// The server was higher at the last two comparisons.
-    TooHigh,
+    Usable,
+    /// It was at the last comparison only. The host source may have measured during a restart of the server.
+    FalselyFullOnce,
+    /// It was at the last two comparisons.
+    Unusable,
 }
 
 #[derive(Debug, Default)]
@@ -27,21 +30,21 @@ pub(super) struct Comparison {
 impl Comparison {
     /// Records the server's figure in a response. `host_used` is the host source's measurement since the last response.
     ///
-    /// The server is higher only if its responses before and after that measurement both are. If only the later one is, the
-    /// memory may have filled after the measurement, and the kernel may have killed the node agent.
+    /// The server is *falsely full* if its responses before and after that measurement are both full and clearly above it. If only
+    /// the later one is, the memory may have filled after the measurement, and the kernel may have killed the node agent.
     pub(super) fn record(&mut self, server: Option<Usage>, host_used: Option<f64>) {
         let before = std::mem::replace(&mut self.before, server);
         let (Some(before), Some(after), Some(used)) = (before, server, host_used) else { return };
-        let is_higher = is_clearly_above(before, used) && is_clearly_above(after, used);
-        self.verdict = match (self.verdict, is_higher) {
-            (_, false) => Verdict::NotHigher,
-            (Verdict::NotHigher, true) => Verdict::HigherOnce,
-            (Verdict::HigherOnce | Verdict::TooHigh, true) => Verdict::TooHigh,
+        let is_falsely_full = |usage: Usage| usage.used > usage.size * FULL && is_clearly_above(usage, used);
+        self.verdict = match (self.verdict, is_falsely_full(before) && is_falsely_full(after)) {
+            (_, false) => Verdict::Usable,
+            (Verdict::Usable, true) => Verdict::FalselyFullOnce,
+            (Verdict::FalselyFullOnce | Verdict::Unusable, true) => Verdict::Unusable,
         };
     }
 
-    pub(super) fn is_server_too_high(&self) -> bool {
-        matches!(self.verdict, Verdict::TooHigh)
+    pub(super) fn is_server_usable(&self) -> bool {
+        !matches!(self.verdict, Verdict::Unusable)
     }
 }
 
