@@ -1,12 +1,11 @@
 //! Compares the used memory of a server with that of the host source.
 //!
 //! On ZFS, only the server counts the cache as used. If its figure replaced the host source's, each pause of the node agent
-//! would page. A figure that is too high, but not [`FULL`], still counts: it does not page, and shows when the memory fills.
+//! would page. A figure that is too high, but not above [`MEMORY_LIMIT`], still counts: it does not page, and shows when the
+//! memory fills.
 
 use crate::machine::{ServerMemory, Usage};
-
-/// The share above which `memory-usage` opens by default.
-const FULL: f64 = 0.9;
+use crate::standard::MEMORY_LIMIT;
 
 /// The result of the latest comparisons.
 #[derive(Debug, Default, Clone, Copy)]
@@ -35,7 +34,7 @@ impl Comparison {
     pub(super) fn record(&mut self, server: Option<Usage>, host_used: Option<f64>) {
         let before = std::mem::replace(&mut self.before, server);
         let (Some(before), Some(after), Some(used)) = (before, server, host_used) else { return };
-        let is_falsely_full = |usage: Usage| usage.used > usage.size * FULL && is_clearly_above(usage, used);
+        let is_falsely_full = |usage: Usage| usage.used > usage.size * MEMORY_LIMIT && is_clearly_above(usage, used);
         self.verdict = match (self.verdict, is_falsely_full(before) && is_falsely_full(after)) {
             (_, false) => Verdict::Usable,
             (Verdict::Usable, true) => Verdict::FalselyFullOnce,
