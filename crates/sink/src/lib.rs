@@ -91,12 +91,14 @@
 
 mod delivery;
 mod error;
+mod event_kinds;
 mod field;
 mod function;
 mod listener;
 mod outcome;
 mod price;
 mod profile;
+mod rate;
 mod registration;
 mod send;
 mod setup;
@@ -104,6 +106,7 @@ mod sink;
 
 pub use delivery::{Delivery, DeliveryId, DeliveryNamespace, Receipt, ReceiptError};
 pub use error::{SinkError, SinkErrorKind};
+pub use event_kinds::EventKinds;
 #[doc(hidden)]
 pub use field::Shape;
 pub use field::{Field, FieldValues};
@@ -111,7 +114,8 @@ pub use function::{SinkFn, sink_fn};
 pub use listener::{Listener, OpenAlert, Reply, Responder, Response, ResponseAction};
 pub use outcome::{Outcome, Probe, Reason};
 pub use price::SeriesPrice;
-pub use profile::{EventKinds, Keeps, Profile, Rate};
+pub use profile::{Keeps, Profile};
+pub use rate::Rate;
 pub use registration::Registration;
 #[doc(hidden)]
 pub use registration::{Credential, Metadata};

@@ -1,10 +1,9 @@
-use std::fmt;
 use std::time::Duration;
 
 use tidegate_base::Secret;
-use tidegate_event::{EventKind, Name};
+use tidegate_event::Name;
 
-use crate::{DeliveryId, SeriesPrice};
+use crate::{DeliveryId, EventKinds, Rate, SeriesPrice};
 
 /// The capabilities and limits of a sink. The router reads them to batch and pace deliveries.
 ///
@@ -434,102 +433,4 @@ pub enum Keeps {
     Messages,
     /// Alerts that need an action. The issue is not delivered.
     Alerts,
-}
-
-/// A maximum rate of calls, as a token bucket that holds `calls` and refills evenly.
-///
-/// After a quiet time, `calls` start at once, so one period can have almost twice as many. If the service counts strictly, use
-/// [`without_burst`](Self::without_burst).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rate {
-    calls: u32,
-    per: Duration,
-}
-
-impl Rate {
-    /// Creates a rate of `calls` (at least 1) in each period `per` (1 ms to 1 day).
-    pub fn new(calls: u32, per: Duration) -> Self {
-        Self { calls: calls.max(1), per: per.clamp(Duration::from_millis(1), Duration::from_hours(24)) }
-    }
-
-    /// Spaces the calls evenly, so that no period has more than `calls`.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use tidegate_sink::Rate;
-    /// let rate = Rate::new(4, Duration::from_secs(60)).without_burst();
-    /// assert_eq!(rate, Rate::new(1, Duration::from_secs(15)));
-    /// ```
-    pub fn without_burst(self) -> Self {
-        let nanos = self.per.as_nanos().div_ceil(self.calls.into());
-        Self { calls: 1, per: u64::try_from(nanos).map_or(self.per, Duration::from_nanos) }
-    }
-
-    /// Returns the number of calls in each period.
-    pub fn calls(&self) -> u32 {
-        self.calls
-    }
-
-    /// Returns the period.
-    pub fn per(&self) -> Duration {
-        self.per
-    }
-}
-
-/// A set of [`EventKind`]s.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub struct EventKinds(u8);
-
-impl EventKinds {
-    /// All kinds.
-    pub const ALL: Self = Self(0b1111);
-    /// No kinds.
-    pub const NONE: Self = Self(0);
-
-    fn bit(kind: EventKind) -> u8 {
-        match kind {
-            EventKind::Issue => 1,
-            EventKind::Notification => 2,
-            EventKind::Log => 4,
-            EventKind::Metric => 8,
-        }
-    }
-
-    /// Returns whether the set contains `kind`.
-    pub fn contains(self, kind: EventKind) -> bool {
-        self.0 & Self::bit(kind) != 0
-    }
-
-    /// Returns the kinds that are in both sets.
-    pub fn intersection(self, other: Self) -> Self {
-        Self(self.0 & other.0)
-    }
-
-    /// Returns whether the set is empty.
-    pub fn is_empty(self) -> bool {
-        self.0 == 0
-    }
-
-    /// Returns the kinds in the set.
-    pub fn iter(self) -> impl Iterator<Item = EventKind> {
-        EventKind::ALL.into_iter().filter(move |kind| self.contains(*kind))
-    }
-}
-
-impl FromIterator<EventKind> for EventKinds {
-    fn from_iter<I: IntoIterator<Item = EventKind>>(kinds: I) -> Self {
-        Self(kinds.into_iter().fold(0, |bits, kind| bits | Self::bit(kind)))
-    }
-}
-
-impl<const N: usize> From<[EventKind; N]> for EventKinds {
-    fn from(kinds: [EventKind; N]) -> Self {
-        kinds.into_iter().collect()
-    }
-}
-
-impl fmt::Debug for EventKinds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.iter()).finish()
-    }
 }
