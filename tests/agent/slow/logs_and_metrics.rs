@@ -2,7 +2,6 @@
 //!
 //! `install.sh` needs root, so `packaging/verify-node` tests it. Here, each node runs the files in its directory.
 
-use std::cell::RefCell;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -39,7 +38,15 @@ struct User {
     node_port: ClosedPort,
     /// Stands for `/etc/tidegate`.
     central: Site,
-    service: RefCell<Option<Agent>>,
+}
+
+/// The results of the page's commands so far.
+#[derive(Default)]
+struct Progress {
+    /// The output of `init --node-agents`.
+    printed: String,
+    service: Option<Agent>,
+    node_agents: Vec<(Agent, Site)>,
 }
 
 fn variable(name: &str) -> String {
@@ -80,7 +87,6 @@ impl User {
             status_port: ClosedPort::for_server(),
             node_port: ClosedPort::for_server(),
             central: Site::new(&PACKAGE_DEFAULT.replace("state_dir", "# state_dir")),
-            service: RefCell::default(),
         }
     }
 
@@ -96,7 +102,7 @@ impl User {
         serde_json::from_str(&output(Ended::of(&mut python))).expect("JSON")
     }
 
-    fn init(&self) -> String {
+    fn init(&self) {
         fs::write(self.directory.path().join("ca.crt"), self.nodes.ca_pem()).expect("written");
         let dialogue = [
             ("Addresses", &*format!("{}\n", self.nodes.urls()[0])),
@@ -115,14 +121,13 @@ impl User {
             ("API key", &format!("{JIRA_KEY}\n")),
             ("Send alerts", "\n"),
         ];
-        let printed = output(run_at_terminal(self.command(&["init"]), &dialogue));
+        output(run_at_terminal(self.command(&["init"]), &dialogue));
         let file = self.directory.path().join("tidegate.toml");
         let config = format!(
             "state_dir = 'state'\n{}[detector.disk-usage]\nopen = {{ for = '1s' }}\n",
             self.redirect(&read(&file))
         );
         fs::write(&file, config).expect("written");
-        printed
     }
 
     /// Points a configuration at the mocks, and shortens its timers. The alerts of this machine must not start a digest.
@@ -174,9 +179,9 @@ impl User {
         (site.start(), site)
     }
 
-    /// Runs the commands of the page and saves its files. Returns the node agents.
-    async fn follow_page(&self) -> Vec<(Agent, Site)> {
-        let (mut printed, mut agents) = (String::new(), Vec::new());
+    /// Runs the commands of the page and saves its files.
+    async fn follow_page(&self) -> Progress {
+        let mut progress = Progress::default();
         for (language, block) in PAGE.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')) {
             match language {
                 "json" => fs::write(self.directory.path().join("tidegate-policy.json"), block).expect("written"),
@@ -186,16 +191,16 @@ impl User {
                 }
                 "sh" => {
                     for line in block.replace("\\\n", "").lines() {
-                        self.run_line(&self.localise(line), &mut printed, &mut agents).await;
+                        self.run_line(&self.localise(line), &mut progress).await;
                     }
                 }
                 _ => {}
             }
         }
-        agents
+        progress
     }
 
-    async fn run_line(&self, line: &str, printed: &mut String, agents: &mut Vec<(Agent, Site)>) {
+    async fn run_line(&self, line: &str, progress: &mut Progress) {
         let words: Vec<_> = line.split(' ').collect();
         match &words[..] {
             // The test `tutorial` and the scripts in `packaging` run these.
@@ -203,12 +208,9 @@ impl User {
             | ["sudo", "apt", ..]
             | ["tidegate", "demo" | "health", ..]
             | ["tidegate", "test", "jsm", ..] => {}
-            ["tidegate", "init"] => *printed += &self.init(),
-            ["tidegate", words @ ..] | ["sudo", "tidegate", words @ ..]
-                if words[0] == "init" || !line.starts_with("sudo") =>
-            {
-                *printed += &output(Ended::of(&mut self.command(words)));
-            }
+            ["tidegate", "init"] => self.init(),
+            ["tidegate", words @ ..] => _ = output(Ended::of(&mut self.command(words))),
+            ["sudo", "tidegate", "init", ..] => progress.printed = output(Ended::of(&mut self.command(&words[2..]))),
             ["sudo", "tidegate", words @ ..] => _ = output(self.central.run(words)),
             ["sudo", "install", "-m", _, "-g", _, files @ .., _] => {
                 for file in files {
@@ -218,12 +220,12 @@ impl User {
             ["sudo", "systemctl", "restart", "tidegate"] => {
                 let agent = self.central.start();
                 agent.wait_until_started().await;
-                self.service.replace(Some(agent));
+                progress.service = Some(agent);
             }
             ["aws", ..] => _ = self.aws(line),
             ["scp", "-r", directory, ..] => {
-                assert_contains(printed, &[line]);
-                agents.push(self.start_node(directory));
+                assert_contains(&progress.printed, &[line]);
+                progress.node_agents.push(self.start_node(directory));
             }
             ["rm", "-r", directory] => fs::remove_dir_all(self.directory.path().join(directory)).expect("deleted"),
             _ => panic!("the test cannot run {line}"),
@@ -268,8 +270,8 @@ impl User {
 async fn alerts_metrics_and_the_log_of_each_node_arrive() {
     let user = User::new().await;
     user.aws("aws iam create-role --role-name ROLE --assume-role-policy-document {}");
-    let agents = user.follow_page().await;
-    let central = user.service.take().expect("started");
+    let Progress { service, node_agents: agents, .. } = user.follow_page().await;
+    let central = service.expect("started");
     assert_eq!(agents.len(), 3);
     let nodes = [1, 2, 3].map(|node| user.nodes.address(node).to_string());
 

@@ -253,8 +253,13 @@ fn cloudwatch_gets_the_policy_of_the_manual_and_keeps_that_of_another_file() {
     let policies = in_manual.filter(|block| block.contains("Statement"));
     let expected: serde_json::Value = policies.map(|policy| statements(policy)[0].clone()).collect();
     assert_eq!(statements(&fs::read_to_string(site.path("tidegate-policy-2.json")).expect("written")), expected);
-    let in_tutorial = crate::manual::blocks(include_str!("../../../docs/start.md"), "json").next();
-    assert_eq!(statements(in_tutorial.expect("a policy")), expected);
+    let tutorial = include_str!("../../../docs/start.md");
+    assert_eq!(statements(crate::manual::blocks(tutorial, "json").next().expect("a policy")), expected);
+    let commands = crate::manual::blocks(tutorial, "sh").find(|block| block.contains("aws logs")).expect("commands");
+    let commands = commands
+        .replace("tidegate-policy", "tidegate-policy-2")
+        .replace("file://", &format!("file://{}", site.path("").display()));
+    assert_contains(&printed, &commands.trim().lines().collect::<Vec<_>>());
 }
 
 #[test]
