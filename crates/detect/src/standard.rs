@@ -28,9 +28,6 @@ mod volume;
 
 pub use row::{Standard, Unit};
 
-/// The share of the memory above which `memory-usage` opens by default.
-pub(crate) const MEMORY_LIMIT: f64 = 0.90;
-
 /// How long a value must be below its limit to close an issue that opened at once. It is five times the period of the
 /// load average, so that the issue does not open and close repeatedly.
 const CLOSE_AFTER: Duration = Duration::from_mins(5);
@@ -129,8 +126,8 @@ impl Threshold {
     /// [`Sample::memory`](tidegate_event::Sample::memory).
     pub fn memory_usage() -> ThresholdBuilder {
         let measure = Measure::of_capacity("tidegate.memory_usage", system::MEMORY_USED, system::MEMORY_TOTAL, "By");
-        Self::builder("memory-usage", measure, Rule::at_once(MEMORY_LIMIT))
-            .with_close(Rule::consistently(MEMORY_LIMIT, CLOSE_AFTER))
+        Self::builder("memory-usage", measure, Rule::at_once(0.90))
+            .with_close(Rule::consistently(0.90, CLOSE_AFTER))
             .with_critical(0.95)
             .with_wording(Usage { subject: memory, state: "used" })
             .with_remedy(

@@ -91,6 +91,7 @@ struct Selection<'a> {
     /// The sample that carries the figures.
     carrier: &'a Sample,
     ledger: &'a Ledger,
+    threshold: &'a dyn Fn(&str) -> Option<f64>,
     now: DateTime<Utc>,
     first_timeout: TimeDelta,
     signals: Vec<Signal>,
@@ -144,16 +145,20 @@ impl Fallback {
     }
 
     /// Selects those figures of a server that no host source measures. `carrier` is the sample with the figures.
+    ///
+    /// `threshold` returns the node's threshold for a kind of issue; `None` if its detector is turned off.
     pub fn select(
         &mut self,
         carrier: &Sample,
         figures: &ServerFigures,
         ledger: &Ledger,
+        threshold: &dyn Fn(&str) -> Option<f64>,
         now: DateTime<Utc>,
     ) -> Selected {
         let resource = &carrier.resource;
         let first_timeout = self.first_timeout(resource);
-        let mut selection = Selection { carrier, ledger, now, first_timeout, signals: Vec::new(), ended: Vec::new() };
+        let mut selection =
+            Selection { carrier, ledger, threshold, now, first_timeout, signals: Vec::new(), ended: Vec::new() };
         let database_volumes = if figures.is_fallback {
             self.nodes.entry(resource.clone()).or_insert_with(|| Node::new(now)).select(figures, &mut selection)
         } else {

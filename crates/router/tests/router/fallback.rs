@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use tidegate_detect::internal::{METRICS_MISSING_REASON, ServerFigures, ServerMemory, Usage};
+use tidegate_detect::{Detector, Rule, Threshold};
 use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{Event, Sample, Signal};
-use tidegate_router::CoverageState;
+use tidegate_router::{CoverageState, Overrides, Selector};
 
 use crate::measuring::{GIB, Received, samples};
 use crate::world::{Running, World, resource, run, skip, wait};
@@ -451,6 +452,32 @@ async fn server_that_counts_the_cache_of_zfs_leaves_the_memory_unwatched() {
         wait(2).await;
         let reasons = node.reasons("memory-usage").await;
         assert_eq!(reasons.is_empty(), is_watched, "{free}: {reasons:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn cache_of_zfs_is_compared_with_the_threshold_of_the_node() {
+    let detector = |threshold| {
+        let detector = Threshold::memory_usage().with_open(Rule::at_once(threshold)).with_critical(None);
+        detector.with_close(Rule::at_once(threshold)).build().expect("valid")
+    };
+    // The server shows 85 % or 92.5 % because of the cache. Without the node agent, it then shows 99 %.
+    for (threshold, free, when_full) in [(0.8, 2.4, &NONE[..]), (0.95, 1.2, &["+memory-usage"])] {
+        let everywhere = Selector::default();
+        let overridden = Overrides::new(detector(0.9)).with_override(everywhere, detector(threshold));
+        for detector in [Box::new(detector(threshold)) as Box<dyn Detector>, Box::new(overridden)] {
+            let mut node = Node::new(50.0, &[]).await;
+            node.router.stop().await;
+            let detectors =
+                tidegate_detect::standard().into_iter().filter(|one| one.kind() != detector.kind()).collect();
+            node.router = run(node.received.router_with(&node.world, detectors).with_detectors([detector])).await;
+            node.server().memory.free = Some(free * GIB);
+            node.pass(1).await;
+            node.is_host_up = false;
+            assert_eq!(node.pass(2).await, NONE, "{threshold}");
+            node.server().memory.free = Some(0.16 * GIB);
+            assert_eq!(node.pass(1).await, when_full, "{threshold}");
+        }
     }
 }
 

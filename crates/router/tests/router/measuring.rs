@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
+use tidegate_detect::Detector;
 use tidegate_event::{Event, EventKind, Resource, Sample, Signal};
 use tidegate_router::{Integration, RouterBuilder, Subscription};
 use tidegate_sink::sink_fn;
@@ -17,13 +18,17 @@ pub(crate) struct Received(Arc<Mutex<Vec<Event>>>);
 
 impl Received {
     pub(crate) fn router(&self, world: &World) -> RouterBuilder {
+        self.router_with(world, tidegate_detect::standard())
+    }
+
+    pub(crate) fn router_with(&self, world: &World, detectors: Vec<Box<dyn Detector>>) -> RouterBuilder {
         let events = Arc::clone(&self.0);
         let sink = sink_fn("all", move |event| {
             events.lock().expect("no panic").push(Event::clone(&event));
             async { Ok(()) }
         });
         let integration = Integration::new("all", sink, Subscription::new([EventKind::Issue, EventKind::Metric]));
-        world.router_without_detector().with_detectors(tidegate_detect::standard()).with_integration(integration)
+        world.router_without_detector().with_detectors(detectors).with_integration(integration)
     }
 
     /// Returns the start and the end of each episode, as `+kind part` and `-kind part`.

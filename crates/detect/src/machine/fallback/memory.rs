@@ -62,7 +62,7 @@ impl Memory {
         let layout = Layout::of(server, limit, total, host);
         let has_part = select_parts(server, limit, layout, selection);
         let usage = self.replacement(server, limit, total, has_part);
-        self.comparison.record(usage, new_used);
+        self.comparison.record(usage, new_used, (selection.threshold)(KIND));
 
         // The server's figures show nothing about the container of a host source.
         let is_left_to_host =

@@ -26,7 +26,7 @@ impl Run {
             self.second += 10;
             let now = at(self.second);
             let carrier = Sample::carrying(ServerFigures::METRIC, node("a"), (), now);
-            let selected = self.fallback.select(&carrier, figures, &self.ledger, now);
+            let selected = self.fallback.select(&carrier, figures, &self.ledger, &|_| Some(0.9), now);
             for (name, value) in host {
                 self.fallback.observe(&Sample::new(*name, node("a"), *value, "1", now).expect("finite"), || now);
             }

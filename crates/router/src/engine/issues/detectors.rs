@@ -43,6 +43,15 @@ impl Detectors {
         variations.peek().is_some() && variations.all(|one| one.is_some_and(|one| one.is_turned_off(issue)))
     }
 
+    /// Returns the threshold of a detector for a resource; `None` if it has none, or is turned off there.
+    pub(super) fn threshold(&self, kind: &str, resource: &Resource) -> Option<f64> {
+        let detector = self.list.iter().find(|detector| detector.kind() == kind)?;
+        match detector.variation() {
+            Some(overrides) => overrides.threshold(resource),
+            None => detector.metric_limit().map(|(_, threshold)| threshold),
+        }
+    }
+
     /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
     /// the panics.
     pub(super) fn call(

@@ -11,7 +11,9 @@ impl Issues {
     /// Sends the detectors the server figures that no host source measures.
     pub(super) fn take_server_figures(&mut self, carrier: &Sample, figures: &ServerFigures, effects: &mut Effects) {
         let now = self.clock.now();
-        let Selected { signals, ended, database_volumes } = self.fallback.select(carrier, figures, &self.ledger, now);
+        let threshold = |kind: &str| self.detectors.threshold(kind, &carrier.resource);
+        let Selected { signals, ended, database_volumes } =
+            self.fallback.select(carrier, figures, &self.ledger, &threshold, now);
         self.readings.set_database_volumes(&carrier.resource, database_volumes);
         self.coverage.set_server_samples(&carrier.resource, &signals);
         for signal in signals {

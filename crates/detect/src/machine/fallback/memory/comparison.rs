@@ -1,11 +1,10 @@
 //! Compares the used memory of a server with that of the host source.
 //!
 //! On ZFS, only the server counts the cache as used. If its figure replaced the host source's, each pause of the node agent
-//! would page. A figure that is too high, but not above [`MEMORY_LIMIT`], still counts: it does not page, and shows when the
-//! memory fills.
+//! would page. A figure that is too high, but not above the node's threshold, still counts: it does not page, and shows when
+//! the memory fills.
 
 use crate::machine::{ServerMemory, Usage};
-use crate::standard::MEMORY_LIMIT;
 
 /// The result of the latest comparisons.
 #[derive(Debug, Default, Clone, Copy)]
@@ -29,12 +28,15 @@ pub(super) struct Comparison {
 impl Comparison {
     /// Records the server's figure in a response. `host_used` is the host source's measurement since the last response.
     ///
-    /// The server is *falsely full* if its responses before and after that measurement are both full and clearly above it. If only
-    /// the later one is, the memory may have filled after the measurement, and the kernel may have killed the node agent.
-    pub(super) fn record(&mut self, server: Option<Usage>, host_used: Option<f64>) {
+    /// The server is *falsely full* if its responses before and after that measurement are both above the `threshold` and
+    /// clearly above the measurement. If only the later one is, the memory may have filled after the measurement, and the kernel
+    /// may have killed the node agent.
+    pub(super) fn record(&mut self, server: Option<Usage>, host_used: Option<f64>, threshold: Option<f64>) {
         let before = std::mem::replace(&mut self.before, server);
         let (Some(before), Some(after), Some(used)) = (before, server, host_used) else { return };
-        let is_falsely_full = |usage: Usage| usage.used > usage.size * MEMORY_LIMIT && is_clearly_above(usage, used);
+        let is_falsely_full = |usage: Usage| {
+            threshold.is_some_and(|share| usage.used > usage.size * share) && is_clearly_above(usage, used)
+        };
         self.verdict = match (self.verdict, is_falsely_full(before) && is_falsely_full(after)) {
             (_, false) => Verdict::Usable,
             (Verdict::Usable, true) => Verdict::FalselyFullOnce,
