@@ -149,10 +149,8 @@ impl Pipeline {
         let mut effects = Effects::default();
         // One for each recipient.
         let mut paths = Vec::new();
-        let new_events = self.events.len();
         let filter = RecipientFilter::of_steps(recipients.iter().map(Recipient::integration));
-        let (events, for_all) = self.take_changed(recipients, filter, ledger, now);
-        for (number, event) in events.into_iter().enumerate() {
+        for (event, reason) in self.take_changed(recipients, filter, ledger, now) {
             let Some(issue) = as_issue(&event) else { continue };
             let before = self.chains.observe(issue);
             let rise = before.and_then(|before| Rise::new(issue, before, recipients, filter, &self.holds, now));
@@ -169,7 +167,7 @@ impl Pipeline {
             if issue.is_closed() {
                 effects.changes.extend(self.chains.close(issue, longest_delay(recipients, filter, &steps, issue)));
             } else {
-                let is_new = number < new_events && issue.sequence == 1;
+                let is_new = reason == Reason::NewEvent && issue.sequence == 1;
                 if is_new && !steps.is_empty() {
                     effects.changes.extend(self.join_service(issue, recipients, ledger));
                 }
@@ -186,7 +184,7 @@ impl Pipeline {
                 self.escalations(issue, recipients, &paths, &steps, start, now)
             };
             for (index, (recipient, path)) in recipients.iter_mut().zip(paths.drain(..)).enumerate() {
-                if number < for_all || !filter.includes(recipient.integration()) {
+                if reason != Reason::MarkedByLogService || Role::of(recipient, filter) == Role::LogService {
                     recipient.process(&self.holds, &event, path, escalations.get(&index).copied(), now, &mut effects);
                 }
             }
@@ -300,30 +298,55 @@ impl Pipeline {
         (0..paths.len()).filter(is_selected).map(escalation).collect()
     }
 
-    /// Returns the new events, then the last event of each marked issue, and how many of these are for all recipients.
-    ///
-    /// The rest is only for the log services that have marked them. At that moment, a step may seem to have failed.
-    fn take_changed(
+    /// Returns the new events, and then the last event of each marked issue.
+    fn take_changed<'l>(
         &mut self,
         recipients: &mut [Recipient<'_>],
         filter: RecipientFilter,
-        ledger: &Ledger,
+        ledger: &'l Ledger,
         now: DateTime<Utc>,
-    ) -> (Vec<Arc<Event>>, usize) {
-        let is_step = |recipient: &Recipient<'_>| filter.includes(recipient.integration());
-        let has_new_failure = recipients.iter().any(|one| is_step(one) && one.has_new_failure());
-        self.marked.extend(awaited_deliveries(recipients, filter, true).cloned());
-        let mut for_logs: BTreeSet<IssueKey> = awaited_deliveries(recipients, filter, false).cloned().collect();
+    ) -> impl Iterator<Item = (Arc<Event>, Reason)> + use<'l> {
+        let has_new_failure = recipients.iter().any(|one| Role::of(one, filter) == Role::Step && one.has_new_failure());
+        let mut marked = take(&mut self.marked);
+        marked.extend(awaited_deliveries(recipients, filter, Role::Step).cloned());
+        let mut for_logs: BTreeSet<_> = awaited_deliveries(recipients, filter, Role::LogService).cloned().collect();
         for recipient in recipients {
-            let marked = if is_step(recipient) { &mut self.marked } else { &mut for_logs };
-            marked.extend(recipient.take_marked(has_new_failure, now));
+            let keys = recipient.take_marked(has_new_failure, now);
+            match Role::of(recipient, filter) {
+                Role::Step => marked.extend(keys),
+                Role::LogService => for_logs.extend(keys),
+            }
         }
-        let last_event = |key: &IssueKey| ledger.find(key).map(|issue| Arc::new(issue.clone().into()));
-        let (mut events, marked) = (take(&mut self.events), take(&mut self.marked));
-        events.extend(marked.iter().filter_map(last_event));
-        let for_all = events.len();
-        events.extend(for_logs.difference(&marked).filter_map(last_event));
-        (events, for_all)
+        for_logs.retain(|key| !marked.contains(key));
+        let last_events = |keys: BTreeSet<IssueKey>, reason| {
+            keys.into_iter().filter_map(move |key| Some((Arc::new(ledger.find(&key)?.clone().into()), reason)))
+        };
+        let new = take(&mut self.events).into_iter().map(|event| (event, Reason::NewEvent));
+        new.chain(last_events(marked, Reason::Marked)).chain(last_events(for_logs, Reason::MarkedByLogService))
+    }
+}
+
+/// The reason for which a run processes an issue.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reason {
+    NewEvent,
+    /// A hold, an integration, or a timer or delivery of a step has changed.
+    Marked,
+    /// Only the log services process it, because a step may seem to have failed at that moment.
+    MarkedByLogService,
+}
+
+/// The role of a recipient in escalations.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Step,
+    /// It can wait for the steps, but does not affect them.
+    LogService,
+}
+
+impl Role {
+    fn of(recipient: &Recipient<'_>, steps: RecipientFilter) -> Self {
+        if steps.includes(recipient.integration()) { Self::Step } else { Self::LogService }
     }
 }
 
@@ -378,18 +401,19 @@ fn longest_delay(
     longest
 }
 
-/// Returns the issues whose delivery to a step has ended, if a later step waits for that. Without `by_steps`, a log service does.
+/// Returns the issues whose delivery to a step has ended, if a recipient with the role `waiting` waits for that.
 fn awaited_deliveries<'a>(
     recipients: &'a [Recipient<'_>],
     filter: RecipientFilter,
-    by_steps: bool,
+    waiting: Role,
 ) -> impl Iterator<Item = &'a IssueKey> {
-    let select = move |is_step| recipients.iter().filter(move |one| filter.includes(one.integration()) == is_step);
-    let has_waiting = select(by_steps).any(Recipient::has_escalations);
-    let only_rejected = !select(by_steps).any(Recipient::awaits_step);
-    let ended = select(true).filter(move |_| has_waiting).flat_map(move |one| one.ended_deliveries(only_rejected));
+    let select = move |role| recipients.iter().filter(move |one| Role::of(one, filter) == role);
+    let has_waiting = select(waiting).any(Recipient::has_escalations);
+    let only_rejected = !select(waiting).any(Recipient::awaits_step);
+    let ended =
+        select(Role::Step).filter(move |_| has_waiting).flat_map(move |one| one.ended_deliveries(only_rejected));
     let matters =
-        move |(issue, is_rejected): &(&IssueKey, bool)| select(by_steps).any(|one| one.awaits(issue, *is_rejected));
+        move |(issue, is_rejected): &(&IssueKey, bool)| select(waiting).any(|one| one.awaits(issue, *is_rejected));
     ended.filter(matters).map(|(issue, _)| issue)
 }
 
