@@ -6,7 +6,11 @@ use std::path::Path;
 use serde::de::DeserializeOwned;
 use tidegate_router::{AlertSettings, MuteWindow};
 
-use crate::build::{alert_settings, build, central_urls, integrations, mute_windows, shared_state, storage, value};
+use crate::build::build;
+use crate::build::parts::{
+    alert_settings, central_urls, integrations, issue_kinds, mute_windows, possible_issues, shared_state, storage,
+    value,
+};
 use crate::difference::changes;
 use crate::document::{Document, Masks};
 use crate::report::{Problem, Report};
@@ -114,7 +118,7 @@ impl Config {
     /// Returns the [built-in kinds of issues](Registry::issue_kinds) and the names of the rules and checks. The file is not
     /// checked.
     pub fn issue_kinds(&self, registry: &Registry) -> Vec<String> {
-        crate::build::issue_kinds(&self.document, &self.root, registry)
+        issue_kinds(&self.document, &self.root, registry)
     }
 
     /// Returns the URLs of the central agents, if forwarding to them is the only integration. The file is not checked.
@@ -126,7 +130,7 @@ impl Config {
     /// Returns the issues that the valid parts of the file can open. Reads no secrets.
     #[doc(hidden)]
     pub fn catalog(&self, registry: &Registry) -> tidegate_router::routing::Catalog {
-        crate::build::possible_issues(&self.document, &self.root, registry)
+        possible_issues(&self.document, &self.root, registry)
     }
 
     /// Deserializes the value of a top-level key, such as `integration`; `None` if it is missing. The rest of the file is not

@@ -205,10 +205,15 @@ impl<'a> Section<'a> {
     /// Reads a common key that must be present.
     pub(crate) fn required<T: DeserializeOwned>(&self, key: &str, example: &str) -> Option<T> {
         if self.find(key).is_none() {
-            let message = format!("`{key}` is missing in {}; set it, such as {example}", self.label);
-            self.report.record(Problem::new(ConfigErrorKind::Missing, &self.header, message).with_absent_key(key));
+            self.report_missing(key, &format!("; set it, such as {example}"));
         }
         self.common(key)
+    }
+
+    /// Records that a key is missing. `advice` ends the message.
+    pub(crate) fn report_missing(&self, key: &str, advice: &str) {
+        let message = format!("`{key}` is missing in {}{advice}", self.label);
+        self.report.record(Problem::new(ConfigErrorKind::Missing, &self.header, message).with_absent_key(key));
     }
 
     /// Records all keys as unknown if the factory did not parse the section.

@@ -13,7 +13,8 @@ use tidegate_router::Integration;
 use tidegate_sink::Metadata;
 
 use self::json::{Keys, RESERVED};
-use crate::build::{FORWARDING_SINK, single_integration};
+use crate::build::FORWARDING_SINK;
+use crate::build::parts::single_integration;
 use crate::document::{Document, Masks};
 use crate::report::{Problem, Report};
 use crate::tree::Node;
@@ -114,8 +115,7 @@ pub(crate) fn check_machine_keys(section: &Section<'_>, sink: &Metadata) {
         section.refuse_at(key, format_args!("`{key}` is not allowed; remove it"));
     }
     for key in sink.machine_defaults.iter().filter(|key| !section.has(key)) {
-        let message = format!("`{key}` is missing in {}", section.label);
-        section.report.record(Problem::new(ConfigErrorKind::Missing, &section.header, message).with_absent_key(key));
+        section.report_missing(key, "");
     }
 }
 

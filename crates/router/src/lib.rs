@@ -67,6 +67,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod alert;
+mod builder;
 mod calls;
 mod demand;
 mod deprecated;
@@ -89,13 +90,14 @@ mod stores;
 mod test_messages;
 
 pub use alert::{Alert, AlertSettings};
+pub use builder::{OWN_KINDS, RouterBuilder};
 pub use calls::Calls;
 pub use handle::{Handle, LogLines};
 pub use lease::Lease;
 pub use overrides::Overrides;
 pub use readings::{ClusterFigures, DailyPoint, DailyUptime, DailyUsage, NodeStatus, Readings, VolumeFigures};
 pub use response_times::ResponseTimes;
-pub use router::{OWN_KINDS, Router, RouterBuilder};
+pub use router::Router;
 #[doc(hidden)]
 pub use sink_calls::{close_alert, is_in_sink_call};
 #[cfg(feature = "disk")]

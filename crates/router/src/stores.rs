@@ -39,11 +39,14 @@ impl Stores {
 }
 
 /// Returns the number of a bulk log, and a new one if the log is empty.
-///
-/// It does not use up random numbers, and includes the time, because a program with a fixed seed has another log in
-/// memory after each start.
 pub(crate) async fn number_of(bulk: &dyn EventLog, random: &Random, clock: &dyn Clock) -> Result<u64, StoreError> {
     let known = bulk.marks().await?.into_iter().find(|mark| *mark.name == *MARK);
-    let new = || random.clone().below(u64::MAX) ^ clock.now().timestamp_micros().unsigned_abs();
-    Ok(known.map_or_else(new, |mark| mark.number))
+    Ok(known.map_or_else(|| unique_number(random, clock), |mark| mark.number))
+}
+
+/// Returns a number that differs after each start. It includes the time, because a program can have a fixed seed.
+///
+/// It does not use up random numbers.
+pub(crate) fn unique_number(random: &Random, clock: &dyn Clock) -> u64 {
+    random.clone().below(u64::MAX) ^ clock.now().timestamp_micros().unsigned_abs()
 }

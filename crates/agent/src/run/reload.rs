@@ -2,6 +2,7 @@
 //! `--watch-config` when the file changes.
 
 mod moves;
+mod request;
 mod roles;
 
 use std::fmt::Write as _;
@@ -15,10 +16,12 @@ use tidegate::router::{Handle, RouterBuilder, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 use tidegate::store::{Space, StateStore as _};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+pub(crate) use self::request::{Request, request, request_over_http};
+use self::request::{Requests, respond};
 use self::roles::Membership;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
@@ -28,7 +31,7 @@ use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::changes;
 use crate::run::configuration::{ConfigFile, Configuration, build};
-use crate::run::control::{self, Responder, Response};
+use crate::run::control::{self, Responder};
 use crate::run::file_watch::FileWatch;
 use crate::run::integrations::Integrations;
 use crate::run::requests::Tools;
@@ -49,28 +52,6 @@ const MAX_API_DELAY: Duration = Duration::from_mins(1);
 const RECOVERY_INTERVAL: Duration = Duration::from_secs(5);
 /// The same after a failed recovery, whose errors would otherwise fill the log.
 const SLOW_RECOVERY_INTERVAL: Duration = Duration::from_mins(1);
-
-/// A request to reload the configuration, and the recipient of the result.
-#[derive(Debug, Default)]
-pub(crate) struct Request {
-    reply: Option<oneshot::Sender<Response>>,
-    /// Whether it came over HTTP. Its connection ends with the present session, so it cannot wait for the next one.
-    is_http: bool,
-}
-
-/// The queue of requests.
-struct Requests {
-    sender: mpsc::Sender<Request>,
-    receiver: mpsc::Receiver<Request>,
-}
-
-impl Requests {
-    fn new() -> Self {
-        // One waiting request is enough: it reads the latest file.
-        let (sender, receiver) = mpsc::channel(1);
-        Self { sender, receiver }
-    }
-}
 
 /// A part of a router that is not in the configuration.
 enum Addition {
@@ -100,23 +81,6 @@ impl Cause {
     fn reads_files(self) -> bool {
         matches!(self, Self::Request | Self::File)
     }
-}
-
-/// Requests a reload and returns its result.
-pub(crate) async fn request(reloads: &mpsc::Sender<Request>) -> Response {
-    send(reloads, false).await
-}
-
-/// Requests a reload for `POST /-/reload`. Returns when the new configuration is in use or ready to start.
-pub(crate) async fn request_over_http(reloads: mpsc::Sender<Request>) -> Result<(), String> {
-    send(&reloads, true).await.map(drop)
-}
-
-async fn send(reloads: &mpsc::Sender<Request>, is_http: bool) -> Response {
-    let (reply, result) = oneshot::channel();
-    let stopped = || format!("{PROGRAM} has stopped");
-    reloads.send(Request { reply: Some(reply), is_http }).await.map_err(|_| stopped())?;
-    result.await.map_err(|_| stopped())?
 }
 
 /// Reloads the configuration. Holds everything that stays open meanwhile.
@@ -462,12 +426,6 @@ fn refuse(failure: &Failure, request: Request) {
     };
     tracing::error!("the configuration was not reloaded; {PROGRAM} continues with the previous one");
     respond(request, Err(format!("not reloaded, the agent continues with its previous configuration: {text}")));
-}
-
-fn respond(request: Request, response: Response) {
-    if let Some(reply) = request.reply {
-        let _ = reply.send(response); // the command may have been stopped
-    }
 }
 
 /// Returns whether a running router can apply the changes. Without any, the user probably expects that changed files,

@@ -10,7 +10,8 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
-use super::{Builder, Names, fields, metrics, routes};
+use super::names::Names;
+use super::{Builder, fields, metrics, routes};
 use crate::configured_sink::{ConfiguredSink, Fields};
 use crate::credential;
 use crate::keys::INTEGRATION;

@@ -7,8 +7,9 @@ use tidegate_event::Origin;
 use tidegate_event::internal::Kind;
 use tidegate_router::routing::PossibleKind;
 
+use super::Builder;
 use super::catalog::{self, Input};
-use super::{Builder, MAX_NAME, is_of_name};
+use super::names::{MAX_NAME, is_of_name};
 use crate::report::Problem;
 use crate::tree::Node;
 use crate::{ConfigErrorKind, Section};

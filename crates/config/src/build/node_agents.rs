@@ -7,8 +7,9 @@ use tidegate_event::{EventKind, Resource};
 use tidegate_forward::{NodeReporter, has_valid_names};
 
 use super::server::{Status, is_same};
-use super::{ALERTMANAGER, Builder, FORWARDING_SINK};
+use super::{Builder, FORWARDING_SINK};
 use crate::forward::AGENTS;
+use crate::registry::ALERTMANAGER;
 use crate::{ConfiguredSource, PlannedIntegration, Section, SharedState};
 
 impl Builder<'_> {

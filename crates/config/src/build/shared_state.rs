@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::Builder;
+use super::names::{MAX_NAME, is_of_name};
 use super::server::{Status, checked, is_same};
-use super::{Builder, MAX_NAME, is_of_name};
 use crate::report::Problem;
 use crate::{ConfigErrorKind, DurationConfig, PathConfig, SecretConfig, Section, SharedState, Storage, unreadable};
 

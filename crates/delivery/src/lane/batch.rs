@@ -421,8 +421,14 @@ impl BatchLane {
     /// Returns the number of events before `end`, or in the log at its start, that it has not read. Some may be for others.
     #[doc(hidden)]
     pub fn unread(&self, end: Position) -> u64 {
+        self.unread_before(end.max(self.attempted_to))
+    }
+
+    /// Returns the number of events between its position and `end`.
+    #[doc(hidden)]
+    pub fn unread_before(&self, end: Position) -> u64 {
         // The first event has the position 1.
-        end.max(self.attempted_to).number().saturating_sub(self.position.number().max(1))
+        end.number().saturating_sub(self.position.number().max(1))
     }
 
     /// Returns whether everything was delivered.

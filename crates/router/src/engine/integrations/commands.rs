@@ -19,6 +19,7 @@ use super::state::{IntegrationState, TaskResult};
 use super::unsaved::WithUnsaved;
 use crate::engine::effects::Effects;
 use crate::engine::issues::Latest;
+use crate::stores::unique_number;
 
 /// How long a request waits for the stores. Nothing else happens meanwhile.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -88,9 +89,7 @@ impl Integrations {
         };
         let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
         if !is_known {
-            // With the time, because a program can have a fixed seed.
-            let salt = self.random.clone().below(u64::MAX) ^ now.timestamp_micros().unsigned_abs();
-            changes.extend(alerts.set_id_salt(salt));
+            changes.extend(alerts.set_id_salt(unique_number(&self.random, &*self.stores.clock)));
         }
         alerts.set_clock_offset(self.clock_offset);
         alerts.set_agent(self.agent.as_deref());

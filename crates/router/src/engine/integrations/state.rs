@@ -63,7 +63,7 @@ pub(super) struct IntegrationState {
     settings: u64,
     /// The first settings with its destination. Tasks with earlier ones belong to a removed integration or to its former
     /// destination.
-    pub(super) first_settings: u64,
+    first_settings: u64,
     /// The number of the save with its destination.
     pub(super) saved_with: u64,
     pub(super) gate: Gate,
@@ -333,8 +333,7 @@ impl IntegrationState {
     /// that they are lost.
     pub(super) fn skip_dropped(&mut self, oldest: Position) {
         let Some(batch) = self.batch.as_mut().filter(|_| self.reading.is_none()) else { return };
-        // The first event has the position 1.
-        let lost = oldest.number().saturating_sub(batch.position().number().max(1));
+        let lost = batch.unread_before(oldest);
         batch.advance(oldest, lost);
         log_loss(self.integration.name(), lost);
     }

@@ -1,0 +1,111 @@
+//! Builds the `[[source]]` tables.
+
+use std::collections::BTreeMap;
+
+use tidegate_event::Resource;
+use tidegate_router::AlertSettings;
+
+use super::labels::SourceLabels;
+use super::names::{Names, source_name};
+use super::{Builder, catalog};
+use crate::keys::{LABELS, SOURCE};
+use crate::registry::ALERTMANAGER;
+use crate::report::Problem;
+use crate::section::Intervals;
+use crate::tree::Node;
+use crate::{ConfigErrorKind, ConfiguredSource, Section, unreadable};
+
+impl Builder<'_> {
+    pub(super) fn sources(
+        &self,
+        alerts: &mut Option<AlertSettings>,
+        labels: &mut SourceLabels,
+    ) -> (Vec<ConfiguredSource>, Intervals) {
+        let (mut sources, mut intervals, mut names) = (Vec::new(), Intervals::default(), Names::new("source"));
+        let mut clusters = BTreeMap::new();
+        for node in self.tables("source") {
+            let Some(source) = self.source(node, &mut names, alerts, labels) else { continue };
+            self.check_gossip(node, &source, &mut clusters);
+            self.check_targets(node, &source, &sources);
+            intervals.measure = intervals.measure.max(source.measure_interval);
+            intervals.round = intervals.round.max(source.round_interval);
+            sources.push(source);
+        }
+        let measured: Vec<Resource> = sources.iter().flat_map(|source| source.measured.clone()).collect();
+        (sources.into_iter().map(|source| source.yield_to(&measured)).collect(), intervals)
+    }
+
+    /// Rejects two sources that poll the same cluster: their gossip results would overwrite each other.
+    fn check_gossip(&self, node: &Node, source: &ConfiguredSource, clusters: &mut BTreeMap<Resource, usize>) {
+        let Some(cluster) = source.resources.first().filter(|_| source.round_interval.is_some()) else { return };
+        let (line, _) = self.report.document.line(node.span.start);
+        if let Some(first) = clusters.get(cluster) {
+            let message = format!("two sources poll the gossip of {cluster}; use one source for all its nodes");
+            let problem = Problem::new(ConfigErrorKind::Duplicate, &node.span, message);
+            self.report.record(problem.with_help(format!("the first one is in line {first}")));
+        } else {
+            clusters.insert(cluster.clone(), line + 1);
+        }
+    }
+
+    /// Rejects a target that is also a node of another source: its failures would interrupt the other's measurements.
+    fn check_targets(&self, node: &Node, source: &ConfiguredSource, earlier: &[ConfiguredSource]) {
+        for other in earlier.iter().filter(|other| other.has_targets || source.has_targets) {
+            // The sources of logs and checks have no samples.
+            let both_measure = other.interval().is_some() && source.interval().is_some();
+            if let Some(shared) = source.resources.iter().find(|one| both_measure && other.resources.contains(one)) {
+                let name = other.source.name().escape_debug();
+                let message = format!("source `{name}` already reads {shared}; use one source, or another `cluster`");
+                self.report.record(Problem::new(ConfigErrorKind::Duplicate, &node.span, message));
+            }
+        }
+    }
+
+    fn source(
+        &self,
+        node: &Node,
+        names: &mut Names,
+        alerts: &mut Option<AlertSettings>,
+        labels: &mut SourceLabels,
+    ) -> Option<ConfiguredSource> {
+        let mut section = Section::new(self.report, node, SOURCE, "this source");
+        let kind = section.required::<String>("type", "\"host\"");
+        let name = if section.has("name") {
+            section.common::<String>("name")
+        } else {
+            kind.as_deref().map(|kind| source_name(kind, section.find("cluster"), names.lines.contains_key(kind)))
+        };
+        if let Some(name) = name {
+            section.label = format!("source `{}`", name.escape_debug());
+            names.check(&section, &name);
+            section.name = name;
+        }
+        let word = kind?;
+        let kind = self.registry.resolve(&word);
+        if self.rejects_in_shard(&section, kind) {
+            return None;
+        }
+        let Some(factory) = self.registry.sources.get(kind) else {
+            if kind.eq_ignore_ascii_case(ALERTMANAGER) {
+                self.alert_source(&section, alerts);
+                self.labels(&section, &[], labels);
+            } else {
+                self.unknown_type("source", &word, self.registry.source_types().iter(), section.span_of("type"));
+            }
+            return None;
+        };
+        kind.clone_into(&mut section.kind);
+        unreadable::skip_ca_file(&mut section);
+        let mut source = factory(&section).ok();
+        section.finish();
+        match &mut source {
+            Some(source) => {
+                self.labels(&section, &source.resources, labels);
+                catalog::describe(&section, source);
+            }
+            None if section.is_own(LABELS) => {}
+            None => section.declare::<BTreeMap<String, String>>(LABELS),
+        }
+        source
+    }
+}
