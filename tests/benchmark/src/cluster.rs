@@ -1,5 +1,7 @@
 //! One cluster of three nodes: the cost of monitoring it, and the time from an outage to its page.
 
+pub(crate) mod node_agents;
+
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 

@@ -1,6 +1,6 @@
 //! Log lines from a file to a signed webhook.
 
-mod file;
+pub(crate) mod file;
 pub(crate) mod fleet;
 pub(crate) mod floor;
 mod programs;

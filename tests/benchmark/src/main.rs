@@ -20,8 +20,9 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 19] = [
+const PARTS: [&str; 20] = [
     "cluster",
+    "node-agents",
     "logs",
     "long",
     "recovery",
@@ -64,6 +65,7 @@ fn raise_file_limit() {
 async fn run(part: &str) {
     match part {
         "cluster" => cluster::measure().await,
+        "node-agents" => cluster::node_agents::measure().await,
         "logs" => logs::compare().await,
         "long" => logs::long().await,
         "recovery" => logs::recovery::compare().await,

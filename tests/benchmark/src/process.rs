@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs::File;
 use std::mem::ManuallyDrop;
 use std::net::SocketAddr;
-use std::path::{PathBuf, absolute};
+use std::path::{Path, PathBuf, absolute};
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -84,13 +84,31 @@ impl Process {
 
     /// Starts the agent with a status page at this address.
     pub(crate) fn agent(address: SocketAddr, config: &str) -> Self {
-        Self::start(&*AGENT, &["run", "--config", "config"], &format!("[status]\nlisten = '{address}'\n{config}"))
+        Self::agent_with_file(&format!("[status]\nlisten = '{address}'\n{config}"))
+    }
+
+    /// Starts the agent with exactly this configuration.
+    pub(crate) fn agent_with_file(config: &str) -> Self {
+        Self::start(&*AGENT, &["run", "--config", "config"], config)
     }
 
     /// Starts an agent of a shard in the database with this URL.
     pub(crate) fn agent_of_shard(address: SocketAddr, database: &str, shard: &str, config: &str) -> Self {
         let settings = format!("postgres = '{database}'\nadvertise = 'http://{address}'\nshard = '{shard}'");
         Self::agent(address, &format!("[shared_state]\n{settings}\ntoken = 'token-of-the-benchmark'\n{config}"))
+    }
+
+    pub(crate) fn folder(&self) -> &Path {
+        self.folder.path()
+    }
+
+    /// Runs the program with other arguments in the same folder. Panics if that fails.
+    pub(crate) async fn run_command(&self, arguments: &[&str]) {
+        let mut command = Command::new(self.command.get_program());
+        command.args(arguments).current_dir(&self.folder);
+        // The mocks on this thread must keep responding.
+        let output = tokio::task::spawn_blocking(move || command.output()).await.expect("no panic").expect("started");
+        assert!(output.status.success(), "{arguments:?} failed:\n{}", String::from_utf8_lossy(&output.stderr));
     }
 
     /// Panics with the program's errors if it has exited.

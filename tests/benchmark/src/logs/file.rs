@@ -37,7 +37,7 @@ impl LogFile {
     }
 }
 
-pub(super) fn line(number: usize, at: DateTime<Utc>) -> String {
+pub(crate) fn line(number: usize, at: DateTime<Utc>) -> String {
     let value = number % 1_000;
     let event = match number % 4 {
         0 => format!(

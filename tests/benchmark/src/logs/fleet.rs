@@ -20,19 +20,38 @@ const WARM_UP_SECONDS: usize = 10;
 const SECONDS: usize = 30;
 const ACCEPTED: &[u8] = b"HTTP/1.1 200 X\r\nx-amzn-requestid: 1\r\ncontent-length: 2\r\n\r\n{}";
 
+/// A receiver like CloudWatch Logs.
+pub(crate) struct LogService {
+    server: Server,
+    /// The number of received lines.
+    pub(crate) lines: Arc<AtomicUsize>,
+}
+
+impl LogService {
+    pub(crate) fn start(delay: Duration) -> Self {
+        let lines = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&lines);
+        let server = Server::with_delay(delay, move |request| {
+            counter.fetch_add(memchr::memmem::find_iter(&request.body, "{\"timestamp\":").count(), Ordering::Relaxed);
+            Some(ACCEPTED.into())
+        });
+        Self { server, lines }
+    }
+
+    /// Returns the table of an integration that sends all logs to it.
+    pub(crate) fn integration(&self) -> String {
+        format!(
+            "[[integration]]\nname = 'logs'\nsink = 'cloudwatch-logs'\nsource = 'logs'\ngroup_name = 'benchmark'\n\
+             region = 'eu-west-1'\naccess_key_id = 'benchmark'\nsecret_access_key = 'benchmark'\nendpoint = 'http://{}'\n",
+            self.server.address
+        )
+    }
+}
+
 /// Returns the lines a second that reach a service with this delay.
 pub(crate) async fn rate(delay: Duration) -> f64 {
-    let received = Arc::new(AtomicUsize::new(0));
-    let counter = Arc::clone(&received);
-    let service = Server::with_delay(delay, move |request| {
-        counter.fetch_add(memchr::memmem::find_iter(&request.body, "{\"timestamp\":").count(), Ordering::Relaxed);
-        Some(ACCEPTED.into())
-    });
-    let mut config = format!(
-        "[[integration]]\nname = 'logs'\nsink = 'cloudwatch-logs'\nsource = 'logs'\ngroup_name = 'benchmark'\n\
-         region = 'eu-west-1'\naccess_key_id = 'benchmark'\nsecret_access_key = 'benchmark'\nendpoint = 'http://{}'\n",
-        service.address
-    );
+    let service = LogService::start(delay);
+    let mut config = service.integration();
     let directories: Vec<TempDir> = (0..NODES).map(|_| TempDir::new().expect("a directory")).collect();
     let mut files = Vec::new();
     for (node, directory) in directories.iter().enumerate() {
@@ -50,7 +69,7 @@ pub(crate) async fn rate(delay: Duration) -> f64 {
     for second in 0..=WARM_UP_SECONDS + SECONDS {
         seconds.tick().await;
         if second == WARM_UP_SECONDS {
-            received.store(0, Ordering::Relaxed);
+            service.lines.store(0, Ordering::Relaxed);
         }
         let lines: String = (0..LINES_PER_SECOND).map(|number| line(number, Utc::now())).collect();
         for file in &mut files {
@@ -58,5 +77,5 @@ pub(crate) async fn rate(delay: Duration) -> f64 {
         }
     }
     agent.assert_running();
-    received.load(Ordering::Relaxed) as f64 / SECONDS as f64
+    service.lines.load(Ordering::Relaxed) as f64 / SECONDS as f64
 }

@@ -12,7 +12,7 @@ use crate::http::{Message, Response, Server};
 pub(crate) struct Destination {
     pub(super) name: &'static str,
     /// The keys of its integration, without the endpoint.
-    pub(super) settings: &'static str,
+    pub(crate) settings: &'static str,
     pub(super) is_essential: bool,
     pub(super) min_clusters: usize,
     /// Counts the samples and nodes of a request.
