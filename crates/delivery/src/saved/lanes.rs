@@ -107,7 +107,7 @@ impl SavedLanes {
         }
         let mut alerts = new_lane(integration);
         let mut singles = Singles::default();
-        let is_moved = saved.as_ref().is_some_and(|saved| !Handover { saved, integration }.continues());
+        let is_moved = has_moved(saved.as_ref(), integration);
         let is_known = saved.is_some() && !is_moved;
         if is_known {
             let (restored, unreadable) = alerts.restore(&records, events, now);
@@ -138,13 +138,14 @@ impl SavedLanes {
     }
 
     /// Like [`load_for_pipeline`](Self::load_for_pipeline), for an integration that does not continue its running lane.
-    /// The retention is empty, because the running one continues.
+    /// The retention is empty, because the running one continues. `durable` is the `state` without its unsaved changes.
     ///
     /// # Errors
     /// When the state cannot be read.
     #[doc(hidden)]
     pub async fn load_without_alerts(
         state: &dyn StateStore,
+        durable: &dyn StateStore,
         integration: &Integration,
         removed: &RemovedIntegrations,
         now: DateTime<Utc>,
@@ -152,15 +153,18 @@ impl SavedLanes {
     ) -> Result<(Self, Singles), StoreError> {
         let prefix = format!("{}/", integration.name());
         let letters = state.load(Space::DeadLetter, &prefix).await?;
+        let saved = LaneRecord::find(durable, &alerts_key(integration.name())).await?;
+        let is_moved = has_moved(saved.as_ref(), integration);
         let mut alerts = new_lane(integration);
         start(&mut alerts, integration, state.load(Space::Key, &prefix).await?, now, changes);
         alerts.outbox.avoid_ids(removed.ids_of_other_keys(integration));
         let letters = DeadLetter::requested(&letters);
-        Ok((
-            Self { alerts, retention: Retention::default(), letters, is_known: false, is_moved: true },
-            Singles::default(),
-        ))
+        Ok((Self { alerts, retention: Retention::default(), letters, is_known: false, is_moved }, Singles::default()))
     }
+}
+
+fn has_moved(saved: Option<&LaneRecord>, integration: &Integration) -> bool {
+    saved.is_some_and(|saved| !Handover { saved, integration }.continues())
 }
 
 fn new_lane(integration: &Integration) -> AlertLane {

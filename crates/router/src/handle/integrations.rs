@@ -71,7 +71,8 @@ impl Handle {
     /// From this call on, the integration opens no alerts, and its status is [`Failing`](crate::Health::Failing). The router
     /// finishes the call if you drop it: it retries the closes for up to six hours, and then removes the integration.
     ///
-    /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`.
+    /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`. A `remove` drops the
+    /// events that still wait, and the closes then start at once.
     ///
     /// # Errors
     /// Those of `remove`, or when a store fails. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the service refuses the

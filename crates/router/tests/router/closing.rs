@@ -266,6 +266,32 @@ async fn a_removal_logs_the_events_that_a_slow_or_failing_service_leaves() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_integration_can_be_added_again_after_a_drain_that_was_too_long() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(archive(&sink))).await;
+    sink.always(Response::Late(Duration::from_secs(7)));
+    router.handle.publish((0..50).map(|_| world.line("line"))).await.expect("saved");
+    router.handle.close_and_remove("ops").await.expect("it has no alerts");
+    router.handle.add(archive(&sink)).await.expect("its last call has ended");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removal_during_the_drain_still_closes_the_alerts() {
+    let sink = MockSink::new("ops");
+    let (world, router) = with_alert(&sink).await;
+    sink.always(SLOW);
+    router.handle.publish((0..20).map(|number| world.notification(&number.to_string(), 0))).await.expect("saved");
+    start_and_drop(router.handle.close_and_remove("ops")).await;
+    wait(9).await;
+    router.handle.remove("ops").await.expect("it exists");
+    wait(5).await;
+    assert_eq!(accepted(&sink).last().map(String::as_str), Some("level a closed"));
+    assert_eq!((accepted(&sink).len(), health(&router).await), (7, None), "the other notifications are dropped");
+    assert_eq!(world.records(Space::Key).len(), 0);
+    router.handle.add(archive(&sink)).await.expect("its closes have ended");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_stop_finishes_dropped_calls() {
     for removes in [true, false] {
         let sink = MockSink::new("ops");

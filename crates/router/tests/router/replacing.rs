@@ -202,6 +202,25 @@ async fn nothing_is_sent_to_a_new_destination_before_it_is_saved() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_replacement_does_not_wait_for_a_failing_store_that_has_no_other_destination() {
+    for is_saved in [true, false] {
+        let (world, sink, mistake) = (World::new(), MockSink::new("ops"), MockSink::new("elsewhere"));
+        let router = run(world.router()).await;
+        if is_saved {
+            router.handle.add(integration("ops", &sink)).await.expect("new");
+        }
+        wait(1).await;
+        world.state.fail_saves(true);
+        router.handle.configure(vec![integration("ops", &mistake)]).await.expect("valid");
+        router.handle.replace(integration("ops", &sink)).await.expect("it exists");
+        let (handle, level) = (router.handle.clone(), world.level("a", 0.9));
+        let _unsaved = tokio::spawn(async move { handle.publish([level]).await });
+        wait(20).await;
+        assert!(sink.accepted().iter().any(|event| event == "level a open"), "{is_saved}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_integration_removed_and_added_at_once_keeps_its_deliveries_after_a_crash() {
     let (world, sink) = (World::new(), MockSink::new("ops"));
     let router = run(world.router().with_integration(integration("ops", &sink))).await;

@@ -149,6 +149,18 @@ impl IntegrationState {
         self.closing = Some(Closing { goal: Goal::Remove, phase, tried_at: now, has_failed: false, ..closing });
     }
 
+    /// Replies to the callers of a removal, because the integration is now removed.
+    pub(super) fn end_removal(&mut self, ledger: &Ledger, now: DateTime<Utc>) {
+        let Some(mut closing) = self.closing.take() else { return };
+        let context = format!("`{}` was removed before its alerts were closed", self.integration.name());
+        let too_early = RouterError::new(RouterErrorKind::NotFound, context);
+        closing.reply(&if closing.is_removable(now) { Ok(()) } else { Err(too_early) });
+        // A program that does not wait for the drain gives up the queue, but must not lose the closes that were not tried.
+        if let Phase::Draining(_) = closing.phase {
+            self.begin_retirement(None, ledger, 0, now);
+        }
+    }
+
     /// Ends a removal, because the integration was replaced.
     pub(super) fn revoke_removal(&mut self) {
         let Some(closing) = &mut self.closing else { return };

@@ -82,7 +82,7 @@ impl Integrations {
         let mut effects = Effects::default();
         let changes = &mut effects.changes;
         let (saved, singles) = if self.all.contains_key(&name) {
-            SavedLanes::load_without_alerts(state, &integration, &self.removed, now, changes).await?
+            SavedLanes::load_without_alerts(state, state.store, &integration, &self.removed, now, changes).await?
         } else {
             let (removed, is_changing) = (&mut self.removed, !save.unsaved.is_empty());
             SavedLanes::load_for_pipeline(state, &integration, events, removed, is_changing, now, changes).await?

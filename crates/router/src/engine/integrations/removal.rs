@@ -1,7 +1,7 @@
 //! Removes integrations, and keeps former destinations until their calls and closes have ended.
 
 use chrono::{DateTime, Utc};
-use tidegate_delivery::{RouterError, RouterErrorKind, deletions, sooner, validate_name};
+use tidegate_delivery::{RouterError, deletions, sooner, validate_name};
 use tidegate_detect::Ledger;
 use tidegate_event::Name;
 use tidegate_store::{Change, Space};
@@ -22,24 +22,18 @@ pub(in crate::engine) enum FormerAlerts {
 
 impl Integrations {
     /// Removes an integration and its state, or the state of one that has not returned after a restart.
-    pub(in crate::engine) async fn remove(&mut self, name: &Name, save: &NextSave) -> Result<Effects, RouterError> {
+    pub(in crate::engine) async fn remove(
+        &mut self,
+        name: &Name,
+        save: &NextSave,
+        ledger: &Ledger,
+    ) -> Result<Effects, RouterError> {
         let mut effects = Effects::of_changes(self.deletions(name, save).await?);
         self.removed.remove(name);
         self.deleted_with.insert(name.clone(), save.number);
         if let Some(mut removed) = self.all.remove(name) {
             removed.log_dropped();
-            let result =
-                if removed.closing.as_ref().is_some_and(|closing| closing.is_removable(self.stores.clock.now())) {
-                    Ok(())
-                } else {
-                    Err(RouterError::new(
-                        RouterErrorKind::NotFound,
-                        format!("`{name}` was removed before its alerts were closed"),
-                    ))
-                };
-            if let Some(mut closing) = removed.closing.take() {
-                closing.reply(&result);
-            }
+            removed.end_removal(ledger, self.stores.clock.now());
             self.retire(removed, &mut effects);
         }
         Ok(effects)
@@ -73,8 +67,11 @@ impl Integrations {
     }
 
     /// Returns an integration whose alerts are closed, so that it must be removed.
+    ///
+    /// Its last call must have ended, so that the program can add it again at once.
     pub(in crate::engine) fn removable(&self) -> Option<Name> {
-        let mut closing = self.all.iter().filter_map(|(name, state)| Some((name, state.closing.as_ref()?)));
+        let idle = self.all.iter().filter(|(_, state)| state.gate.in_flight() == 0);
+        let mut closing = idle.filter_map(|(name, state)| Some((name, state.closing.as_ref()?)));
         closing.find(|(_, closing)| closing.is_removable(self.stores.clock.now())).map(|(name, _)| name.clone())
     }
 
