@@ -147,11 +147,7 @@ async fn a_router_that_stops_while_the_state_fails_closes_the_issue_about_it() {
     assert_eq!(error.kind(), RouterErrorKind::Store);
     lost.await.expect("no panic");
     assert_eq!(sink.accepted(), [OPEN, CLOSED]);
-    assert!(
-        last_issue(&sink)
-            .cause
-            .starts_with("The store still fails: the last write did not succeed. tidegate has stopped")
-    );
+    assert!(last_issue(&sink).cause.starts_with("The last write to the store did not succeed. tidegate has stopped"));
 }
 
 #[tokio::test(start_paused = true)]

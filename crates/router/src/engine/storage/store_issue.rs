@@ -50,7 +50,7 @@ impl StoreLocation {
     /// Returns the cause with which a stop closes the issue.
     pub(crate) fn cause_of_stop(&self) -> String {
         format!(
-            "The store still fails: the last write did not succeed. {} has stopped, and no longer checks it.{}",
+            "The last write to the store did not succeed. {} has stopped, and no longer checks it.{}",
             self.program(),
             self.note()
         )
