@@ -12,8 +12,8 @@ const NAME: usize = 150;
 const MAX_READINGS: usize = 12;
 /// The limits of the services leave room for three links, and ntfy accepts no more.
 const MAX_LINKS: usize = 3;
-/// Each span adds markup that the total does not count, and Telegram accepts only 100 entities.
 const MAX_STEPS: usize = 3;
+/// Each span adds markup that the total does not count, and Telegram accepts only 100 entities.
 const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
 const REMEDY: &str = "What to do";
@@ -207,8 +207,10 @@ impl Message {
     fn add_escalation(&mut self, Escalation { steps, command }: &Escalation, format: &Format) {
         let step =
             |(at, integration): &(_, Name)| format!("{} at {}", format.line(integration, NAME), figure::time(*at));
-        let steps = steps.iter().take(MAX_STEPS).map(step).collect::<Vec<_>>().join(" and to ");
-        self.add_text(ESCALATION, format!("To {steps}, unless someone acknowledges or mutes it."));
+        if !steps.is_empty() {
+            let steps = steps.iter().take(MAX_STEPS).map(step).collect::<Vec<_>>().join(" and to ");
+            self.add_text(ESCALATION, format!("To {steps}, unless it is acknowledged or muted."));
+        }
         if let Some(command) = command {
             self.add_text(ACKNOWLEDGE, format.remedy(&format!("`{command}`"), format.text));
         }

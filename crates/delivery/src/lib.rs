@@ -64,7 +64,7 @@ pub use self::{
     mute::LONGEST_AUTHOR,
     pipeline::{
         Effects, Hold, HoldReason, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState,
-        SavedGroups, Selection, is_group, listed_streams, with_listed,
+        SavedGroups, Selection, StepTime, is_group, listed_streams, with_listed,
     },
     reach::{Reach, ReachState, Recipients, Stage, Standing},
     replay::{Replay, Replayed},

@@ -71,7 +71,7 @@ pub(crate) use select::route_ids;
 pub use select::{Selection, without_recipient};
 pub use services::{listed_streams, with_listed};
 pub(crate) use singles::Singles;
-pub use state::RecipientState;
+pub use state::{RecipientState, StepTime};
 pub(crate) use thread::Placement;
 
 use crate::routing::RecipientFilter;

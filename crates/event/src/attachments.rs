@@ -204,6 +204,8 @@ pub struct SteadyTimes {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Escalation {
     /// When each integration receives the issue, the earliest first. No edit follows when one of them does.
+    ///
+    /// It lacks the integrations for which the issue is muted or inhibited, and so can be empty.
     pub steps: Vec<(DateTime<Utc>, Name)>,
     /// The command that acknowledges the episode, for a chat without a button or a link.
     pub command: Option<String>,

@@ -87,6 +87,12 @@ async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
         ("", "", true),
         ("", "group_by = ['alertname']\ngroup_wait = '0s'", true),
         ("min_severity = 'critical'", "", false),
+        // The pager is muted, so the message must not announce a page.
+        (
+            "[[mute]]\nintegration = 'pager'\nown_issues = true\nmatch = 'alertname=\"memory-usage\"'\nfrom = '2020-01-01 00:00'\nuntil = '2120-01-01 00:00'\ntime_zone = 'UTC'",
+            "",
+            true,
+        ),
         ("", &*buttons, false),
         (
             "",
@@ -103,8 +109,7 @@ async fn a_chat_offers_the_command_only_if_nothing_else_stops_an_escalation() {
         let text = message().expect("a message");
         let episode = text.split_once("`tidegate ack ").and_then(|(_, rest)| rest.split('`').next());
         assert_eq!(episode.is_some(), has_command, "{pager}{chat}: {text}");
-        let says_when =
-            text.contains("To pager at 20") && text.contains("UTC, unless someone acknowledges or mutes it.");
+        let says_when = text.contains("To pager at 20") && text.contains("UTC, unless it is acknowledged or muted.");
         assert_eq!(says_when, pager.is_empty(), "{pager}{chat}: {text}");
         if let Some(episode) = episode {
             assert_contains(&site.succeed(&["ack", episode, "--by", "anna"]), &["Memory", "Acknowledged by anna"]);

@@ -59,7 +59,7 @@ pub(super) struct Limits {
     /// The wait of a new critical member without `group_interval`.
     critical_interval: Duration,
     can_edit: bool,
-    is_pager: bool,
+    keeps_alerts: bool,
 }
 
 /// The next delivery, and when it is due. That can be in the past.
@@ -80,7 +80,7 @@ impl Limits {
             update_interval: update_interval.max(collects.unwrap_or_default()),
             critical_interval: configured.unwrap_or(update_interval.min(RISE_INTERVAL)),
             can_edit: profile.can_edit(),
-            is_pager: profile.keeps() == Keeps::Alerts,
+            keeps_alerts: profile.keeps() == Keeps::Alerts,
         }
     }
 }
@@ -160,7 +160,7 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
     let interval = if is_critical { limits.critical_interval } else { limits.update_interval };
     let at = after(received.notified_at, timing.group_interval.unwrap_or(interval), now);
     // A pager may have an acknowledgement that tidegate cannot see.
-    let must_page = is_critical && limits.is_pager;
+    let must_page = is_critical && limits.keeps_alerts;
     let (purpose, at) =
         if must_page { (Purpose::RaiseMember, at.max(next_rise)) } else { (Purpose::AnnounceMember, at) };
     Decision { purpose, at: by_deadline(at, deadline) }

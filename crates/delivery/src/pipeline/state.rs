@@ -17,6 +17,16 @@ use super::{Due, Effects, HoldReason, OpenDeliveries, OpenDelivery, Singles};
 use crate::lane::Progress;
 use crate::{AlertLane, Integration};
 
+/// The time at which an issue escalates to an integration. The earlier one sorts first.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StepTime {
+    /// At this time.
+    At(DateTime<Utc>),
+    /// Only after a mute or an inhibition has ended.
+    Held,
+}
+
 /// The state of the pipeline for one integration: its single issues, its groups, and the issues that it holds back.
 #[derive(Debug)]
 pub struct RecipientState {
@@ -158,12 +168,13 @@ impl RecipientState {
     }
 
     /// Returns when it will receive an issue unless someone acknowledges that.
-    pub fn escalates_at(&self, issue: &IssueKey, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
-        match self.escalations.get(issue)? {
-            Wait::Due(at) => Some(at),
-            // It follows as soon as that step has the issue.
-            Wait::EarlierStep(_) => Some(now),
+    pub fn step_time(&self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<StepTime> {
+        match self.escalations.get(&issue.key)? {
             Wait::Suspended(_) => None,
+            _ if self.holds.contains_key(&issue.episode) => Some(StepTime::Held),
+            Wait::Due(at) => Some(StepTime::At(at)),
+            // It follows as soon as that step has the issue.
+            Wait::EarlierStep(_) => Some(StepTime::At(now)),
         }
     }
 

@@ -26,7 +26,7 @@ use tidegate_base::Random;
 use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{
     Events, Holds, Inhibitions, Integration, MetricSelection, Mute, OpenDeliveries, Pipeline, Recipient,
-    RemovedIntegrations, RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
+    RemovedIntegrations, RouterError, SavedGroups, Standing, StepTime, is_group, sooner, store_error as failed,
 };
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::Essentials;
@@ -338,24 +338,27 @@ impl Integrations {
         wake
     }
 
-    /// Returns when the first of some issues escalates to each integration. A tenant's `reader` learns only of that tenant's steps.
+    /// Returns when the first of some issues escalates to each integration, without those that hold them. Returns `None` if no
+    /// step remains. A tenant's `reader` learns only of that tenant's steps.
     fn next_steps<'a, I: Iterator<Item = &'a IssueEvent>>(
         &self,
         issues: impl Fn() -> I,
         reader: &Integration,
         now: DateTime<Utc>,
-    ) -> Vec<(DateTime<Utc>, Name)> {
+    ) -> Option<Vec<(DateTime<Utc>, Name)>> {
         let tenant = reader.subscription().tenant();
         let visible =
             self.all.iter().filter(|(_, step)| tenant.is_none() || step.integration.subscription().tenant() == tenant);
-        let mut steps: Vec<_> = visible
-            .filter_map(|(name, step)| {
-                let first = issues().filter_map(|issue| step.pipeline.escalates_at(&issue.key, now)).min()?;
-                Some((first + self.clock_offset, name.clone()))
-            })
-            .collect();
+        let (mut steps, mut has_held_step) = (Vec::new(), false);
+        for (name, step) in visible {
+            match issues().filter_map(|issue| step.pipeline.step_time(issue, now)).min() {
+                Some(StepTime::At(at)) => steps.push((at + self.clock_offset, name.clone())),
+                Some(StepTime::Held) => has_held_step = true,
+                None => {}
+            }
+        }
         steps.order_by(Ord::cmp);
-        steps
+        (has_held_step || !steps.is_empty()).then_some(steps)
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.

@@ -24,7 +24,7 @@ impl Links {
         &self,
         mut batch: Vec<Delivery>,
         to: &Integration,
-        next_steps: impl Fn(&IssueEvent) -> Vec<(DateTime<Utc>, Name)>,
+        next_steps: impl Fn(&IssueEvent) -> Option<Vec<(DateTime<Utc>, Name)>>,
     ) -> Vec<Delivery> {
         let command = self.command_for(to);
         for delivery in &mut batch {
@@ -37,12 +37,12 @@ impl Links {
                 continue;
             }
             let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
-            let steps = if issue.is_closed() { Vec::new() } else { next_steps(issue) };
-            if guide.is_none() && steps.is_empty() && self.external_url.is_none() {
+            let steps = if issue.is_closed() { None } else { next_steps(issue) };
+            if guide.is_none() && steps.is_none() && self.external_url.is_none() {
                 continue;
             }
             let mut issue = IssueEvent::clone(issue);
-            if !steps.is_empty() {
+            if let Some(steps) = steps {
                 let command = command.map(|start| self.invocation.adapt_command(&format!("{start} {}", issue.episode)));
                 set_escalation(&mut issue, Some(Escalation { steps, command }));
             }

@@ -275,7 +275,7 @@ impl IntegrationState {
         loop {
             match self.closing.as_mut()?.closes.as_mut()?.next(&mut self.gate, now) {
                 Next::Deliver(ticket, batch) => {
-                    let batch = links.add_to(batch, &self.integration, |_| Vec::new());
+                    let batch = links.add_to(batch, &self.integration, |_| None);
                     self.deliver_alerts(tasks, TaskResult::Closes, ticket, batch);
                 }
                 Next::Wait(wake) => return wake,
