@@ -2,12 +2,15 @@
 //!
 //! The owner can put links there that lead root to any file. Files that root creates there would also stop the agent.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use self::system::{Account, Rights};
 use crate::failure::Failure;
 use crate::run::changes::LAST_START;
+use crate::run::control::SOCKET;
+use crate::run::state::DATABASE;
 
 static HAS_LEFT_ROOT: AtomicBool = AtomicBool::new(false);
 
@@ -17,9 +20,11 @@ pub(crate) struct Owner(Account);
 impl Owner {
     /// Returns the owner of a state directory; `None` if this process keeps its rights there.
     pub(crate) fn of(dir: &Path) -> Option<Self> {
-        // A container can run as root with a volume of another user, who then cannot open the files.
-        let is_agent_root = || system::is_file_of_root(&dir.join(LAST_START));
-        Account::of_directory(dir).filter(|_| !is_agent_root()).map(Self)
+        let owner = Account::of_directory(dir)?;
+        // Root can run an agent or keep a backup in the directory of another user, who then cannot open the files.
+        let is_used_by_root =
+            [LAST_START, SOCKET, DATABASE].iter().any(|name| system::is_file_of_root(&dir.join(name)));
+        (!is_used_by_root).then_some(Self(owner))
     }
 
     /// Returns the user of the service with this state directory; `None` unless root runs this process, and the service is
@@ -40,9 +45,9 @@ impl Owner {
         std::env::var_os("SUDO_USER").is_some_and(|user| user == self.name())
     }
 
-    /// Returns whether the user can enter the parents of `path`.
-    pub(crate) fn can_reach(&self, path: &Path) -> Result<bool, Failure> {
-        self.borrow_rights().map(|_rights| path.symlink_metadata().is_ok())
+    /// Returns whether the user can enter the parents of `dir`. A user's link counts too, so that root does not follow it.
+    pub(crate) fn can_reach(&self, dir: &Path) -> Result<bool, Failure> {
+        self.borrow_rights().map(|_rights| dir.exists() || system::is_link_of_user(dir))
     }
 
     /// Takes the user's rights until the result is dropped.
@@ -62,17 +67,33 @@ impl Owner {
     }
 }
 
+/// Access to a state directory with the rights of its owner, until it is dropped.
+pub(crate) struct Access {
+    /// A path by which that user reaches the directory.
+    pub(crate) path: PathBuf,
+    _held: (Option<File>, Option<Rights>),
+}
+
 /// Takes the rights of the owner of `dir` until the result is dropped.
-pub(crate) fn borrow_rights(dir: &Path) -> Result<Option<Rights>, Failure> {
-    Owner::of(dir).map(|owner| owner.borrow_rights()).transpose()
+pub(crate) fn access(dir: &Path) -> Result<Access, Failure> {
+    let Some(owner) = Owner::of(dir) else { return Ok(Access { path: dir.to_owned(), _held: (None, None) }) };
+    // Only root may enter a parent, as with systemd's `DynamicUser` or a Docker volume.
+    let (opened, path) = if owner.can_reach(dir)? { None } else { system::open(dir) }.unzip();
+    Ok(Access { path: path.unwrap_or_else(|| dir.to_owned()), _held: (opened, Some(owner.borrow_rights()?)) })
+}
+
+/// Returns whether root may have run an agent up to version 0.1.5 in `dir`.
+///
+/// Those versions wrote the summary of the start in place and readable for all, so its owner is only the first user.
+pub(crate) fn may_be_used_by_root(dir: &Path) -> bool {
+    system::is_readable_for_all(&dir.join(LAST_START))
 }
 
 /// Becomes the owner of `dir` for the rest of the process. Returns a path by which that user reaches `dir`.
 pub(crate) fn enter(dir: &Path) -> Result<PathBuf, Failure> {
     let Some(owner) = Owner::of(dir) else { return Ok(dir.to_owned()) };
-    let is_reachable = owner.borrow_rights().map(|_rights| dir.exists())?;
     // A backup in root's home directory, for example.
-    let is_entered = !is_reachable && std::env::set_current_dir(dir).is_ok();
+    let is_entered = !owner.can_reach(dir)? && std::env::set_current_dir(dir).is_ok();
     owner.switch()?;
     Ok(if is_entered { ".".into() } else { dir.to_owned() })
 }
@@ -85,9 +106,11 @@ pub(crate) fn lacks_root() -> bool {
 #[cfg(target_os = "linux")]
 mod system {
     use std::ffi::CString;
+    use std::fs::File;
     use std::io;
+    use std::os::fd::AsRawFd as _;
     use std::os::unix::fs::MetadataExt as _;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     use nix::unistd::{Gid, Uid, User, getegid, getgrouplist, getgroups, setegid, seteuid, setgid, setgroups, setuid};
 
@@ -107,7 +130,23 @@ mod system {
     }
 
     pub(super) fn is_file_of_root(path: &Path) -> bool {
-        path.symlink_metadata().is_ok_and(|file| file.is_file() && file.uid() == 0)
+        path.symlink_metadata().is_ok_and(|file| !file.is_dir() && !file.is_symlink() && file.uid() == 0)
+    }
+
+    pub(super) fn is_link_of_user(path: &Path) -> bool {
+        path.symlink_metadata().is_ok_and(|file| file.is_symlink() && file.uid() != 0)
+    }
+
+    pub(super) fn is_readable_for_all(path: &Path) -> bool {
+        path.symlink_metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o004 != 0)
+    }
+
+    /// Opens a directory. Also returns a path to it that works without its parents, while it is open.
+    pub(super) fn open(dir: &Path) -> Option<(File, PathBuf)> {
+        // With the dot, a named pipe fails instead of blocking.
+        let opened = File::open(dir.join(".")).ok()?;
+        let path = format!("/proc/self/fd/{}", opened.as_raw_fd()).into();
+        Some((opened, path))
     }
 
     impl Account {
@@ -171,8 +210,9 @@ mod system {
 #[cfg(not(target_os = "linux"))]
 #[allow(clippy::unnecessary_wraps, clippy::unused_self, reason = "the signatures are those for Linux")]
 mod system {
+    use std::fs::File;
     use std::io;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     pub(super) struct Account {
         pub(super) name: String,
@@ -186,6 +226,18 @@ mod system {
 
     pub(super) fn is_file_of_root(_: &Path) -> bool {
         false
+    }
+
+    pub(super) fn is_link_of_user(_: &Path) -> bool {
+        false
+    }
+
+    pub(super) fn is_readable_for_all(_: &Path) -> bool {
+        false
+    }
+
+    pub(super) fn open(_: &Path) -> Option<(File, PathBuf)> {
+        None
     }
 
     impl Account {

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
 use tempfile::TempDir;
+use tidegate_testkit::acceptance::ClosedPort;
 
 use crate::common::slack::{Slack, TOKEN};
 use crate::common::{Ended, Process, assert_contains, wait_until};
@@ -221,12 +222,56 @@ async fn agent_that_is_started_as_root_stays_root() {
     stop(agent);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn agent_of_an_earlier_version_stays_root() {
+    let heartbeat = "[heartbeat]\nurl = { file = 'url' }\n";
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}{heartbeat}")) else { return };
+    machine.write("etc/tidegate/url", "http://127.0.0.1:1/", 0o600);
+    // Version 0.1.5 leaves this if the owner ran it once, and root ran it after that.
+    machine.run(ROOT, "mute --node a --for 1h", 0);
+    machine.write("lib/tidegate/last-start.txt", "", 0o644);
+    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o644);
+    let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
+    assert!(!summary.contains("runs as the user"), "{summary}");
+    // The file has the same owner while that version still runs.
+    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o644);
+    assert_contains(&machine.run(ROOT, "status", 0), &["Sources:"]);
+    stop(agent);
+}
+
+#[test]
+fn root_opens_its_own_state_in_the_directory_of_a_user() {
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
+    machine.give("lib/tidegate", ROOT, 0o700);
+    machine.run(ROOT, "mute --node a --for 1h", 0);
+    machine.give("lib/tidegate", ANNA, 0o700);
+    assert_contains(&machine.run(ROOT, "mute list", 0), &["anna"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn root_reaches_an_agent_whose_user_cannot_enter_the_parent() {
+    let (slack, port) = (Slack::start().await, ClosedPort::reserve());
+    let source = format!("[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = ['{}']\n", port.url());
+    let Some(machine) = Machine::new(&format!("{source}{CONSOLE}")) else { return };
+    let (_agent, _) = machine.start_service(SERVICE).await;
+    // The agent has its own view of the directory, as with `DynamicUser`.
+    fs::create_dir(machine.path("lib/private")).expect("created");
+    machine.give("lib/private", ROOT, 0o700);
+    fs::rename(machine.path("lib/tidegate"), machine.path("lib/private/tidegate")).expect("moved");
+    symlink("private/tidegate", machine.path("lib/tidegate")).expect("created");
+    let report = machine.run(ROOT, "health", 1);
+    assert!(!report.contains("denied"), "{report}");
+    machine.write("lib/private/tidegate/integrations.toml", &slack.integration("chat", ""), 0o644);
+    machine.run(ROOT, "test chat", 0);
+}
+
 #[test]
 fn check_warns_of_a_secret_that_the_service_cannot_read() {
     let heartbeat = "[heartbeat]\nurl = { file = 'url' }\n";
     let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}{heartbeat}")) else { return };
     machine.write("etc/tidegate/url", "https://hooks.test/a", 0o600);
-    let warning = "warning: the service cannot read /etc/tidegate/url; run: sudo chgrp tidegate /etc/tidegate/url";
+    let warning =
+        "warning: the service's user cannot read /etc/tidegate/url; run: sudo chgrp tidegate /etc/tidegate/url";
     assert_contains(&machine.run(ROOT, "check", 0), &[warning]);
     fs::remove_dir(machine.path("lib/tidegate")).expect("deleted");
     assert_contains(&machine.run(ROOT, "check /etc/tidegate/tidegate.toml", 0), &[warning]);

@@ -19,7 +19,7 @@ use crate::run::session::or_stopped;
 use crate::run::shard::{self, Member};
 use crate::run::stop::Stop;
 use crate::service::Starter;
-use crate::user::Owner;
+use crate::user::{self, Owner};
 
 /// Monitors until stopped. Returns a summary of the end.
 pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Failure> {
@@ -62,8 +62,8 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
 fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> Result<(), Failure> {
     let Some(dir) = dir.filter(|_| starter == Starter::Other) else { return Ok(()) };
     let Some(owner) = Owner::of(dir) else { return Ok(()) };
-    // That person has asked for the rights of root, for example to read the logs.
-    if owner.has_run_sudo() {
+    // Such an agent may need the rights of root, for example to read the logs.
+    if owner.has_run_sudo() || user::may_be_used_by_root(dir) {
         return Ok(());
     }
     if owner.can_reach(dir)? && owner.switch()? {

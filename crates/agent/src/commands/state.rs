@@ -58,7 +58,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
 async fn import(shard: &Shard, settings: &SharedState, dir: &Path, storage: &Storage) -> Result<Transfer, Failure> {
     let empty = || Failure::Failed(format!("{} has no state of a single agent of {PROGRAM}", dir.display()));
     // Opening it would create a state.
-    if matches!(dir.join("state.redb").try_exists(), Ok(false)) {
+    if matches!(dir.join(state::DATABASE).try_exists(), Ok(false)) {
         return Err(empty());
     }
     let folder = open(dir, storage).await?;

@@ -53,8 +53,10 @@ pub(crate) fn summary(all: &[Coverage]) -> String {
     let mut seen = HashSet::new();
     let kinds: Vec<&str> =
         lines.iter().flat_map(|line| &line.kinds).map(|kind| &**kind).filter(|kind| seen.insert(*kind)).collect();
+    let applies = all.iter().flat_map(|one| one.lines.iter()).any(|line| line.state != CoverageState::NotApplicable);
     let named = match kinds.split_at(kinds.len().min(KINDS)) {
-        _ if all.is_empty() => return String::new(),
+        // A node agent has no detectors.
+        _ if !applies => return String::new(),
         ([], _) => return "Coverage: everything that applies is watched.\n".to_owned(),
         (named, []) => named.join(", "),
         (named, others) => format!("{} and {} more", named.join(", "), others.len()),

@@ -18,8 +18,11 @@ use crate::run::shard::{self, Member};
 const MAX_BYTES: u64 = 64 * 1024 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The name of the socket in the state folder.
+pub(crate) const SOCKET: &str = "control.sock";
+
 fn socket(dir: &Path) -> std::path::PathBuf {
-    dir.join("control.sock")
+    dir.join(SOCKET)
 }
 
 /// Returns false if certainly no agent runs in `dir`. Another user may be unable to read the directory.
@@ -73,8 +76,8 @@ pub(crate) async fn is_stopped(_: &Path) -> bool {
 
 #[cfg(unix)]
 async fn connect(dir: &Path) -> std::io::Result<tokio::net::UnixStream> {
-    let _rights = crate::user::borrow_rights(dir).map_err(|failure| std::io::Error::other(failure.to_string()))?;
-    tokio::net::UnixStream::connect(socket(dir)).await
+    let access = crate::user::access(dir).map_err(|failure| std::io::Error::other(failure.to_string()))?;
+    tokio::net::UnixStream::connect(socket(&access.path)).await
 }
 
 #[cfg(unix)]

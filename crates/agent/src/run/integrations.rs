@@ -35,8 +35,10 @@ impl Created {
     /// Reads the file in the state folder `dir`.
     pub(crate) fn read(dir: Option<&Path>, registry: &Registry) -> Result<Self, Failure> {
         let file = dir.map(|dir| dir.join(FILE)).unwrap_or_default();
-        let _rights = dir.map(user::borrow_rights).transpose()?;
-        let text = read(&file).map_err(Failure::Failed)?;
+        // The rights also apply to the secrets that the file names.
+        let access = dir.map(user::access).transpose()?;
+        let text = access.as_ref().map(|access| read_file(&access.path)).transpose().map_err(Failure::Failed)?;
+        let text = text.unwrap_or_default();
         Self::parse(&file, &text, registry).map_err(Failure::Config)
     }
 

@@ -53,5 +53,5 @@ fn warning(path: &Path, user: &str) -> String {
     } else {
         format!("allow the user {user} to read it")
     };
-    format!("warning: {}\n", escape(&format!("the service cannot read {}; {advice}", path.display())))
+    format!("warning: {}\n", escape(&format!("the service's user cannot read {}; {advice}", path.display())))
 }

@@ -9,6 +9,9 @@ use tidegate::store::{StoreError, StoreErrorKind};
 use crate::failure::{Failure, chain};
 use crate::program::command;
 
+/// The name of the database in the state folder.
+pub(crate) const DATABASE: &str = "state.redb";
+
 /// The folders of all logs.
 pub(crate) const LOGS: [&str; 2] = [StateDir::JOURNAL, StateDir::BULK];
 
@@ -32,7 +35,7 @@ const FILES: [&str; 18] = [
     "peers.new",
     "state.log",
     "state.new",
-    "state.redb",
+    DATABASE,
 ];
 
 /// Opens the stores in `dir` and creates missing folders.
@@ -52,7 +55,7 @@ fn make_private(dir: &Path) {
         use std::fs::{Permissions, metadata, read_dir, set_permissions};
         use std::os::unix::fs::PermissionsExt as _;
         let Ok(mut entries) = read_dir(dir) else { return };
-        let is_ours = dir.join("state.redb").exists()
+        let is_ours = dir.join(DATABASE).exists()
             && entries.all(|entry| entry.is_ok_and(|entry| FILES.iter().any(|name| entry.file_name() == *name)));
         let mode = metadata(dir).map_or(0, |dir| dir.permissions().mode());
         // The stores protect their files too, so a failure is harmless.

@@ -17,6 +17,7 @@ use crate::failure::{Failure, chain};
 use crate::program::command;
 use crate::run::control::Response;
 use crate::run::requests::{Request, Tools};
+use crate::run::state::DATABASE;
 
 /// The time limit for the response of a peer to a probe.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -129,7 +130,7 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
     if status.agents.is_empty() {
         screen.say("  not checked  other agents: none has started yet\n");
     }
-    let has_single_state = |dir: &&Path| dir.join("state.redb").exists() && !roster::is_shard_folder(dir);
+    let has_single_state = |dir: &&Path| dir.join(DATABASE).exists() && !roster::is_shard_folder(dir);
     if let Some(dir) = dir.filter(has_single_state).filter(|_| status.epoch == 0) {
         let advice = format!(
             "to keep its issues and mutes, run `{command}` before any agent starts",
