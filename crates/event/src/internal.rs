@@ -242,7 +242,7 @@ pub const ESSENTIAL_PREFIX: &str = "tidegate.essential.";
 /// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a payload, or the end of a series or a gap.
 #[inline]
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
-    sample.audience == Audience::Detectors
+    matches!(sample.audience, Audience::Detectors | Audience::Coverage)
         || sample.value().abs() >= f64::MAX
         || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY)
 }

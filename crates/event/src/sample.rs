@@ -59,6 +59,8 @@ pub enum Audience {
     Detectors,
     /// Sinks.
     Sinks,
+    /// Only the coverage, for which it ends a gap. A node agent leaves the rest to the central agent.
+    Coverage,
 }
 
 #[derive(Deserialize)]

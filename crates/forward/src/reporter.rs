@@ -69,8 +69,8 @@ impl NodeReporter {
         Self { sources: Vec::new(), live, queues, has_local_samples: false, clock: Arc::new(SystemClock::new()) }
     }
 
-    /// Sets whether the other integrations of this router also receive the samples of the sources that are added later.
-    /// They then take room in the batches of log lines. Default: `false`.
+    /// Sets whether the sources that are added later also submit their samples to this router, for its detectors and
+    /// other integrations. They then take room in the batches of log lines. Default: `false`.
     pub fn with_local_samples(self, has_local_samples: bool) -> Self {
         Self { has_local_samples, ..self }
     }
@@ -136,10 +136,10 @@ fn with_gap_samples(signals: Vec<Signal>, at: DateTime<Utc>) -> Vec<Signal> {
     signals.into_iter().flat_map(|signal| [gap_sample(&signal, at), Some(signal)]).flatten().collect()
 }
 
-/// Keeps a sample out of the log of the local router. That router still needs it to see the end of a gap.
-fn hide_from_sinks(signal: &mut Signal) {
+/// Keeps a sample out of the log and the readings of the local router. That router still needs it to see the end of a gap.
+fn hide_sample(signal: &mut Signal) {
     if let Signal::Event(Event::Metric(sample)) = signal {
-        sample.audience = Audience::Detectors;
+        sample.audience = Audience::Coverage;
     }
 }
 
@@ -193,7 +193,7 @@ impl<S: Source> Source for Watched<S> {
             let now = clock.system_time();
             let hide_samples = |signals: &mut [Signal]| {
                 if !has_local_samples {
-                    signals.iter_mut().for_each(hide_from_sinks);
+                    signals.iter_mut().for_each(hide_sample);
                 }
             };
             // A gap travels with the data that ends it, because their order matters: live with samples, or in the log with lines.

@@ -81,7 +81,8 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
     assert!(lines.iter().cloned().eq((0..3001).map(|number| Some(format!("line {number}")))), "{} lines", lines.len());
     assert_eq!((opened("\"memory-usage\""), opened("\"node-fatal\"")), (1, 1));
 
-    assert!(!node_site.succeed(&["status"]).contains("Coverage"), "a node agent watches nothing itself");
+    let status = node_site.succeed(&["status"]);
+    assert!(status.starts_with("Open issues: 0\nSources:"), "a node agent watches nothing itself: {status}");
     node.stop().await;
     let received = |text: &str| webhook.messages().iter().any(|message| message.data.to_string().contains(text));
     wait_until("the silent node", || received("The agent has sent no current data since")).await;

@@ -263,7 +263,8 @@ impl Issues {
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
         match signal {
-            Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks || *sample.name == *SUPPLY => {}
+            Signal::Event(Event::Metric(sample))
+                if matches!(sample.audience, Audience::Sinks | Audience::Coverage) || *sample.name == *SUPPLY => {}
             Signal::Event(Event::Metric(sample)) if sample.payload::<Deployment>().is_some() => {
                 self.ledger.observe(sample);
             }
