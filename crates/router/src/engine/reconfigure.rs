@@ -67,7 +67,7 @@ impl Engine {
 
     pub(super) async fn remove_integration(&mut self, name: &Name) -> Result<(), RouterError> {
         let received = self.integrations.received_by(name, self.issues.ledger());
-        let mut effects = self.integrations.remove(name, &self.next_save(name), self.issues.ledger()).await?;
+        let mut effects = self.integrations.remove(name, &self.next_save(name)).await?;
         effects.changes.extend(
             received.iter().filter_map(|issue| self.history.record_delivery(issue, name, self.issues.ledger())),
         );

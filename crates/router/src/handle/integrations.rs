@@ -65,14 +65,13 @@ impl Handle {
 
     /// Closes the alerts of an integration in its service, then [removes](Self::remove) it. The issues stay open for others.
     ///
-    /// It first delivers the notifications, logs and metrics that wait, for up to 30 s and while the service accepts them. A
-    /// warning has the number of those that it drops. The closes have the same rate limit and retries as other deliveries.
+    /// The closes have the same rate limit and retries as other deliveries. It then delivers the notifications, logs and metrics
+    /// that wait, for up to 30 s and while the service accepts them. A warning has the number of those that it drops.
     ///
     /// From this call on, the integration opens no alerts, and its status is [`Failing`](crate::Health::Failing). The router
     /// finishes the call if you drop it: it retries the closes for up to six hours, and then removes the integration.
     ///
-    /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`. A `remove` drops the
-    /// events that still wait, and the closes then start at once.
+    /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`.
     ///
     /// # Errors
     /// Those of `remove`, or when a store fails. [`AlertsOpen`](crate::RouterErrorKind::AlertsOpen) when the service refuses the

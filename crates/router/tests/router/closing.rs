@@ -221,9 +221,9 @@ async fn a_removal_delivers_the_waiting_events_and_opens_no_alert() {
     let start = world.now();
     router.handle.close_and_remove("ops").await.expect("closed");
     let mut events = accepted(&sink);
-    assert_eq!(events.pop().as_deref(), Some("level a closed"));
-    events.sort();
-    assert_eq!(events, ["a line", "a polled line", "first 0", "level a open", "second 0"]);
+    assert_eq!(events[..3], ["level a open", "first 0", "level a closed"], "only a running call precedes the close");
+    events[3..].sort();
+    assert_eq!(events[3..], ["a line", "a polled line", "second 0"]);
     assert!((world.now() - start).num_seconds() < 5);
 }
 
@@ -276,19 +276,15 @@ async fn an_integration_can_be_added_again_after_a_drain_that_was_too_long() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_removal_during_the_drain_still_closes_the_alerts() {
+async fn a_caller_that_does_not_wait_for_the_drain_loses_no_close() {
     let sink = MockSink::new("ops");
     let (world, router) = with_alert(&sink).await;
     sink.always(SLOW);
     router.handle.publish((0..20).map(|number| world.notification(&number.to_string(), 0))).await.expect("saved");
     start_and_drop(router.handle.close_and_remove("ops")).await;
-    wait(9).await;
-    router.handle.remove("ops").await.expect("it exists");
     wait(5).await;
-    assert_eq!(accepted(&sink).last().map(String::as_str), Some("level a closed"));
-    assert_eq!((accepted(&sink).len(), health(&router).await), (7, None), "the other notifications are dropped");
-    assert_eq!(world.records(Space::Key).len(), 0);
-    router.handle.add(archive(&sink)).await.expect("its closes have ended");
+    router.handle.remove("ops").await.expect("it exists");
+    assert!(accepted(&sink).iter().any(|event| event == "level a closed"), "{:?}", accepted(&sink));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,7 @@
 //! Closes the alerts of an integration that is about to be removed, or those in its former destination.
 //!
-//! The engine does all of this, so it does not depend on the caller. The phases are the drain, which only a removal has, the
-//! wait for running calls, and the closes.
+//! The engine does all of this, so it does not depend on the caller. The phases are the wait for running calls, the closes, and
+//! the drain, which only a removal has. The drain is last, so that a caller who stops waiting for it loses no close.
 
 use std::time::Duration;
 
@@ -31,8 +31,10 @@ pub(super) struct Closing {
     pub(super) closes: Option<ClosingLane>,
     /// The closes start after this save, so that a restart opens their alerts again.
     save: u64,
-    /// The end of the bulk log at the drain.
+    /// The end of the bulk log at the removal.
     end: Position,
+    /// The latest end of the drain, while the router stops.
+    drain_limit: Option<DateTime<Utc>>,
     /// The callers that wait for the result. Some may be gone.
     callers: Vec<Reply>,
     /// The time of the last call, or of the start of the closes.
@@ -58,11 +60,11 @@ enum Goal {
 
 #[derive(Clone, Copy)]
 enum Phase {
-    Draining(Drain),
     /// A running call may open an alert, or return its receipt.
     AwaitingCalls,
     Closes,
-    /// The service has accepted all closes, or the router has given up.
+    Draining(Drain),
+    /// The closes have succeeded or were given up, and the drain has ended.
     Ended {
         remove_at: DateTime<Utc>,
     },
@@ -87,6 +89,7 @@ impl Closing {
             closes: None,
             save: 0,
             end: Position::START,
+            drain_limit: None,
             callers: Vec::new(),
             tried_at: now,
             has_failed: false,
@@ -110,9 +113,7 @@ impl Closing {
 
     /// Ends the drain at `end`, if it would last longer.
     pub(super) fn limit_drain(&mut self, end: DateTime<Utc>) {
-        if let Phase::Draining(drain) = &mut self.phase {
-            drain.until = drain.until.min(end);
-        }
+        self.drain_limit = Some(end);
     }
 
     /// Reports an error. Without a caller who can decide, a removal continues.
@@ -136,29 +137,25 @@ impl Closing {
 impl IntegrationState {
     /// Starts the removal, or adds a caller to it.
     pub(super) fn begin_removal(&mut self, caller: Reply, lines: LineCounts, now: DateTime<Utc>) {
-        let is_running = |closing: &Closing| matches!(closing.goal, Goal::Remove) && !closing.has_failed;
-        let phase = match self.closing.as_ref().filter(|closing| is_running(closing)).map(|closing| closing.phase) {
-            None => Phase::Draining(Drain::begin(self, lines, now)),
-            Some(draining @ Phase::Draining(_)) => draining,
+        let phase = match &self.closing {
+            Some(Closing { phase: draining @ Phase::Draining(_), .. }) => *draining,
+            Some(Closing { goal: Goal::Remove, phase: ended @ Phase::Ended { .. }, has_failed: false, .. }) => *ended,
             // The remaining closes are sent again at once.
-            Some(_) => Phase::AwaitingCalls,
+            _ => Phase::AwaitingCalls,
         };
         let mut closing = self.closing.take().unwrap_or_else(|| Closing::new(Goal::Remove, now));
         closing.callers.retain(|caller| !caller.is_closed());
         closing.callers.push(caller);
+        closing.end = lines.end;
         self.closing = Some(Closing { goal: Goal::Remove, phase, tried_at: now, has_failed: false, ..closing });
     }
 
     /// Replies to the callers of a removal, because the integration is now removed.
-    pub(super) fn end_removal(&mut self, ledger: &Ledger, now: DateTime<Utc>) {
+    pub(super) fn end_removal(&mut self, now: DateTime<Utc>) {
         let Some(mut closing) = self.closing.take() else { return };
         let context = format!("`{}` was removed before its alerts were closed", self.integration.name());
         let too_early = RouterError::new(RouterErrorKind::NotFound, context);
         closing.reply(&if closing.is_removable(now) { Ok(()) } else { Err(too_early) });
-        // A program that does not wait for the drain gives up the queue, but must not lose the closes that were not tried.
-        if let Phase::Draining(_) = closing.phase {
-            self.begin_retirement(None, ledger, 0, now);
-        }
     }
 
     /// Ends a removal, because the integration was replaced.
@@ -193,14 +190,17 @@ impl IntegrationState {
 
     /// Ends the drain if that is due. Returns its deadline otherwise.
     pub(super) fn check_drain(&mut self, lines: LineCounts, now: DateTime<Utc>) -> Wake {
-        let Phase::Draining(mut drain) = self.closing.as_ref()?.phase else { return None };
+        let Closing { phase: Phase::Draining(mut drain), drain_limit, .. } = *self.closing.as_ref()? else {
+            return None;
+        };
+        drain.until = drain_limit.map_or(drain.until, |limit| limit.min(drain.until));
         let continues = drain.check(self, lines, now);
         if !continues {
             Drain::end(self);
         }
         let closing = self.closing.as_mut()?;
         closing.end = drain.end;
-        closing.phase = if continues { Phase::Draining(drain) } else { Phase::AwaitingCalls };
+        closing.phase = if continues { Phase::Draining(drain) } else { Phase::Ended { remove_at: now } };
         continues.then_some(drain.until)
     }
 
@@ -233,7 +233,7 @@ impl IntegrationState {
     }
 
     /// Records the success or the failure of the closes. Returns when they time out.
-    pub(super) fn check_closes(&mut self, saves: Saves, now: DateTime<Utc>) -> Wake {
+    pub(super) fn check_closes(&mut self, saves: Saves, lines: LineCounts, now: DateTime<Utc>) -> Wake {
         let closing = self.closing.as_ref()?;
         let progress_at = self.results.last_success.map_or(closing.tried_at, |at| at.max(closing.tried_at));
         let deadline = later(progress_at, CLOSE_TIMEOUT);
@@ -241,7 +241,7 @@ impl IntegrationState {
         let is_refused = matches!(health, Health::Paused { .. } | Health::Stopped { .. });
         let has_failed = match (&closing.goal, closing.phase, &closing.closes) {
             (Goal::Resume, ..) | (_, Phase::Draining(_) | Phase::Ended { .. }, _) => return None,
-            (_, Phase::Closes, Some(closes)) if closes.open_alerts() == 0 => return self.end_closes(now),
+            (_, Phase::Closes, Some(closes)) if closes.open_alerts() == 0 => return self.end_closes(lines, now),
             (Goal::Remove, _, closes) if closing.has_failed => {
                 let is_final =
                     matches!(health, Health::Stopped { .. }) || closes.as_ref().is_some_and(ClosingLane::is_finished);
@@ -249,7 +249,7 @@ impl IntegrationState {
                     return None;
                 }
                 tracing::warn!(integration = %self.integration.name(), "removing the integration, although it has open alerts");
-                return self.end_closes(now);
+                return self.end_closes(lines, now);
             }
             _ if closing.has_failed => return None,
             // A new key must not wait for the retries of a rejected close.
@@ -265,8 +265,12 @@ impl IntegrationState {
         None
     }
 
-    fn end_closes(&mut self, now: DateTime<Utc>) -> Wake {
-        self.closing.as_mut()?.phase = Phase::Ended { remove_at: now };
+    fn end_closes(&mut self, lines: LineCounts, now: DateTime<Utc>) -> Wake {
+        let next = match self.closing.as_ref()?.goal {
+            Goal::Remove => Phase::Draining(Drain::begin(self, lines, now)),
+            Goal::Stay | Goal::Resume | Goal::Retire { .. } => Phase::Ended { remove_at: now },
+        };
+        self.closing.as_mut()?.phase = next;
         None
     }
 

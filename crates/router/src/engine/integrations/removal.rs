@@ -22,18 +22,13 @@ pub(in crate::engine) enum FormerAlerts {
 
 impl Integrations {
     /// Removes an integration and its state, or the state of one that has not returned after a restart.
-    pub(in crate::engine) async fn remove(
-        &mut self,
-        name: &Name,
-        save: &NextSave,
-        ledger: &Ledger,
-    ) -> Result<Effects, RouterError> {
+    pub(in crate::engine) async fn remove(&mut self, name: &Name, save: &NextSave) -> Result<Effects, RouterError> {
         let mut effects = Effects::of_changes(self.deletions(name, save).await?);
         self.removed.remove(name);
         self.deleted_with.insert(name.clone(), save.number);
         if let Some(mut removed) = self.all.remove(name) {
             removed.log_dropped();
-            removed.end_removal(ledger, self.stores.clock.now());
+            removed.end_removal(self.stores.clock.now());
             self.retire(removed, &mut effects);
         }
         Ok(effects)
@@ -125,9 +120,9 @@ impl Integrations {
         let (mut effects, mut wake) = (Effects::default(), None);
         let mut closed = Vec::new();
         for state in self.all.values_mut().filter(|state| state.closing.is_some()) {
-            wake = sooner(wake, state.check_drain(lines, now));
             closed.extend(state.check_calls(ledger, saves.next, now).then(|| state.integration.name().clone()));
-            wake = sooner(wake, state.check_closes(saves, now));
+            wake = sooner(wake, state.check_closes(saves, lines, now));
+            wake = sooner(wake, state.check_drain(lines, now));
         }
         for name in closed {
             // These wait in the lane, and restore the alerts if the integration stays.
@@ -135,7 +130,7 @@ impl Integrations {
         }
         for former in &mut self.former {
             effects.needs_save |= former.check_calls(ledger, saves.next, now);
-            wake = sooner(wake, former.check_closes(saves, now));
+            wake = sooner(wake, former.check_closes(saves, lines, now));
         }
         self.former.iter_mut().for_each(IntegrationState::end_retirement);
         self.former.retain(IntegrationState::is_busy);

@@ -33,7 +33,7 @@ impl Integrations {
         }
     }
 
-    /// Ends the probes, and lets no batch wait for more lines. The removals start their closes at `drain_end` at the latest.
+    /// Ends the probes, and lets no batch wait for more lines. The removals end their drains at `drain_end` at the latest.
     pub(in crate::engine) fn begin_stop(&mut self, drain_end: DateTime<Utc>) {
         self.all
             .values_mut()
