@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use self::system::{Account, Rights};
 use crate::failure::Failure;
-use crate::run::changes::LAST_START;
+use crate::run::changes::{LAST_START, has_summary_of_unknown_user};
 use crate::run::control::SOCKET;
 use crate::run::state::DATABASE;
 
@@ -50,6 +50,11 @@ impl Owner {
         self.borrow_rights().map(|_rights| dir.exists() || system::is_link_of_user(dir))
     }
 
+    /// Returns whether root may have run an earlier version in `dir`, which has left no sign of that.
+    pub(crate) fn may_share_with_root(&self, dir: &Path) -> Result<bool, Failure> {
+        self.borrow_rights().map(|_rights| has_summary_of_unknown_user(dir))
+    }
+
     /// Takes the user's rights until the result is dropped.
     pub(crate) fn borrow_rights(&self) -> Result<Rights, Failure> {
         self.0.borrow_rights().map_err(|error| self.failure(&error))
@@ -80,13 +85,6 @@ pub(crate) fn access(dir: &Path) -> Result<Access, Failure> {
     // Only root may enter a parent, as with systemd's `DynamicUser` or a Docker volume.
     let (opened, path) = if owner.can_reach(dir)? { None } else { system::open(dir) }.unzip();
     Ok(Access { path: path.unwrap_or_else(|| dir.to_owned()), _held: (opened, Some(owner.borrow_rights()?)) })
-}
-
-/// Returns whether root may have run an agent up to version 0.1.5 in `dir`.
-///
-/// Those versions wrote the summary of the start in place and readable for all, so its owner is only the first user.
-pub(crate) fn may_be_used_by_root(dir: &Path) -> bool {
-    system::is_readable_for_all(&dir.join(LAST_START))
 }
 
 /// Becomes the owner of `dir` for the rest of the process. Returns a path by which that user reaches `dir`.
@@ -135,10 +133,6 @@ mod system {
 
     pub(super) fn is_link_of_user(path: &Path) -> bool {
         path.symlink_metadata().is_ok_and(|file| file.is_symlink() && file.uid() != 0)
-    }
-
-    pub(super) fn is_readable_for_all(path: &Path) -> bool {
-        path.symlink_metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o004 != 0)
     }
 
     /// Opens a directory. Also returns a path to it that works without its parents, while it is open.
@@ -229,10 +223,6 @@ mod system {
     }
 
     pub(super) fn is_link_of_user(_: &Path) -> bool {
-        false
-    }
-
-    pub(super) fn is_readable_for_all(_: &Path) -> bool {
         false
     }
 

@@ -171,6 +171,7 @@ fn node_agent_refuses_commands_about_alerts() {
 async fn root_has_only_the_rights_of_the_owner_in_the_state_directory() {
     let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
     machine.run(ROOT, "mute --node a --for 1h", 0);
+    stop(machine.start_service(SERVICE).await.0);
     let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
     assert_contains(&summary, &["runs as the user tidegate, who owns /var/lib/tidegate"]);
     stop(agent);
@@ -229,8 +230,8 @@ async fn agent_of_an_earlier_version_stays_root() {
     machine.write("etc/tidegate/url", "http://127.0.0.1:1/", 0o600);
     // Version 0.1.5 leaves this if the owner ran it once, and root ran it after that.
     machine.run(ROOT, "mute --node a --for 1h", 0);
-    machine.write("lib/tidegate/last-start.txt", "", 0o644);
-    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o644);
+    machine.write("lib/tidegate/last-start.txt", "  state         /var/lib/tidegate\n", 0o600);
+    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o600);
     let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
     assert!(!summary.contains("runs as the user"), "{summary}");
     // The file has the same owner while that version still runs.
@@ -259,8 +260,10 @@ async fn root_reaches_an_agent_whose_user_cannot_enter_the_parent() {
     machine.give("lib/private", ROOT, 0o700);
     fs::rename(machine.path("lib/tidegate"), machine.path("lib/private/tidegate")).expect("moved");
     symlink("private/tidegate", machine.path("lib/tidegate")).expect("created");
-    let report = machine.run(ROOT, "health", 1);
-    assert!(!report.contains("denied"), "{report}");
+    for line in ["health", "check --probe"] {
+        let report = machine.run(ROOT, line, 1);
+        assert!(!report.contains("denied"), "{report}");
+    }
     machine.write("lib/private/tidegate/integrations.toml", &slack.integration("chat", ""), 0o644);
     machine.run(ROOT, "test chat", 0);
 }

@@ -29,6 +29,7 @@ use crate::run::session::or_stopped;
 use crate::run::socket::ServerKind;
 use crate::run::stop::Stop;
 use crate::run::{certificate, control, shard};
+use crate::user::Owner;
 
 /// Validates a file, and with `--probe` the credentials of its integrations and the figures that its sources measure.
 pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Failure> {
@@ -75,14 +76,18 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
             failures.push(format!("shard {}", settings.shard()));
         }
         // Root can read the logs and volumes that the service cannot.
-        let rights = configuration.service_user().map(|user| user.borrow_rights()).transpose()?;
+        let user = configuration.service_user();
+        let rights = user.as_ref().map(Owner::borrow_rights).transpose()?;
         let mut round = Round::run(plan, &kinds, detectors, Series::new(plan)).await;
+        drop(rights);
         for source in plan.sources() {
+            // The probe of a cluster reads no files, and may need root to reach the agent.
+            let user = if source.kurrentdb().is_some() { None } else { user.as_ref() };
+            let _rights = user.map(Owner::borrow_rights).transpose()?;
             if !probe_source(source, &round, plan, screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
-        drop(rights);
         screen.say(round.coverage(plan, args.verbose));
         warnings.push_str(&round.rules.report(screen));
         warnings.insert_str(0, &routing.warnings(&round.found_names(plan)));

@@ -19,7 +19,7 @@ use crate::run::session::or_stopped;
 use crate::run::shard::{self, Member};
 use crate::run::stop::Stop;
 use crate::service::Starter;
-use crate::user::{self, Owner};
+use crate::user::Owner;
 
 /// Monitors until stopped. Returns a summary of the end.
 pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Failure> {
@@ -63,7 +63,7 @@ fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> Result<
     let Some(dir) = dir.filter(|_| starter == Starter::Other) else { return Ok(()) };
     let Some(owner) = Owner::of(dir) else { return Ok(()) };
     // Such an agent may need the rights of root, for example to read the logs.
-    if owner.has_run_sudo() || user::may_be_used_by_root(dir) {
+    if owner.has_run_sudo() || owner.may_share_with_root(dir)? {
         return Ok(());
     }
     if owner.can_reach(dir)? && owner.switch()? {
