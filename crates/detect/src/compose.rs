@@ -84,8 +84,8 @@ impl Composer {
             (state, _) => {
                 let remedy = self.remedy(key, &report.details.remedy);
                 let of_safeguard = state.map(|state| safeguard::circumstances(state, key, &remedy)).unwrap_or_default();
-                let Circumstances { is_outage, has_leader, .. } = saved.circumstances;
-                saved.circumstances = Circumstances { is_outage, has_leader, ..of_safeguard };
+                let is_outage = saved.circumstances.is_outage;
+                saved.circumstances = Circumstances { is_outage, ..of_safeguard }.with_remarks_of(saved.circumstances);
                 remedy
             }
         };
@@ -221,7 +221,7 @@ pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
 /// Returns the attachments of a key without those of its episode.
 pub(crate) fn of_finding(key: &IssueKey) -> Saved {
     let mut saved = saved(key).clone();
-    (saved.acknowledgement, saved.problem) = (None, None);
+    (saved.acknowledgement, saved.problem, saved.before_remark) = (None, None, None);
     saved
 }
 

@@ -4,7 +4,8 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{
-    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times, steady_times,
+    self, BeforeRemark, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times,
+    steady_times,
 };
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Name, Origin, Resource, Sample,
@@ -491,9 +492,27 @@ impl Ledger {
 
     /// Composes an open issue from its report. Returns the update, or stores it for later.
     fn update(&mut self, key: &IssueKey, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
+        let entry = self.open.get(key)?;
+        self.offer(key, self.compose(&entry.subject, entry.last.episode, &entry.report), at_once, at)
+    }
+
+    /// Like [`update`](Self::update), if neither a finding nor the safeguard has changed the issue. A pager needs no such edit.
+    fn add_remark(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
+        let entry = self.open.get(key)?;
+        let mut content = self.compose(&entry.subject, entry.last.episode, &entry.report);
+        let former = saved(&entry.last.key).circumstances;
+        let has_other_news = entry.must_repeat
+            || entry.pending.as_ref().is_some_and(|pending| pending.saved.before_remark.is_none())
+            || content.saved.circumstances.with_remarks_of(former) != former;
+        if !has_other_news && !content.equals(&entry.last) {
+            content.saved.before_remark = Some(BeforeRemark::after(&entry.last));
+        }
+        self.offer(key, content, false, at)
+    }
+
+    /// Returns the update with this content, or stores it for later.
+    fn offer(&mut self, key: &IssueKey, content: Content, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let interval = self.update_interval;
-        let content =
-            self.open.get(key).map(|entry| self.compose(&entry.subject, entry.last.episode, &entry.report))?;
         let entry = self.open.get_mut(key)?;
         let must_repeat = std::mem::take(&mut entry.must_repeat);
         if content.equals(&entry.last) && !must_repeat {

@@ -56,6 +56,9 @@ pub struct Saved {
     /// The state of its cluster, as far as its message depends on that.
     #[serde(skip_serializing_if = "Circumstances::is_usual")]
     pub circumstances: Circumstances,
+    /// The earlier event that is still current for a pager, if only a remark has changed since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before_remark: Option<Arc<BeforeRemark>>,
     /// When the problem began, and when it was last seen.
     #[serde(flatten)]
     pub times: ProblemTimes,
@@ -111,12 +114,45 @@ impl Circumstances {
         }
     }
 
+    /// Returns them with the remarks of `other`. A *remark* only informs people, and needs no action.
+    pub fn with_remarks_of(self, other: Self) -> Self {
+        Self { has_leader: other.has_leader, ..self }
+    }
+
     /// Sets them in a key.
     pub fn apply(self, mut key: IssueKey) -> IssueKey {
         if key.saved().circumstances != self {
             key.saved_mut().circumstances = self;
         }
         key
+    }
+}
+
+/// The last event of an episode that changed more than a [remark](Circumstances::with_remarks_of) or the form of a command.
+///
+/// A pager receives no edit for a remark. If a person has resolved the incident there, any edit opens a new one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BeforeRemark {
+    /// Its sequence.
+    pub sequence: u32,
+    summary: String,
+    cause: String,
+    remedy: Name,
+}
+
+impl BeforeRemark {
+    /// Returns the attachment for the event after `last`, which changes only a remark.
+    pub fn after(last: &IssueEvent) -> Arc<Self> {
+        last.key.saved().before_remark.clone().unwrap_or_else(|| {
+            let (summary, cause, remedy) = (last.summary.clone(), last.cause.clone(), last.remedy.clone());
+            Arc::new(Self { sequence: last.sequence, summary, cause, remedy })
+        })
+    }
+
+    /// Returns an event with the texts from before its remark; `None` if it has changed more than that.
+    pub fn restore(issue: &IssueEvent) -> Option<IssueEvent> {
+        let Self { summary, cause, remedy, .. } = issue.key.saved().before_remark.as_deref()?.clone();
+        Some(IssueEvent { summary, cause, remedy, ..issue.clone() })
     }
 }
 

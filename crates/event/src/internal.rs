@@ -1,6 +1,8 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::attachments::{Addressee, Circumstances, Escalation, Reported, Saved, SteadyTimes, WorstState};
+pub use crate::attachments::{
+    Addressee, BeforeRemark, Circumstances, Escalation, Reported, Saved, SteadyTimes, WorstState,
+};
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::attachments::{Addressee, Circumstances, Saved, Transient, WorstState};
+use crate::attachments::{Addressee, BeforeRemark, Circumstances, Saved, Transient, WorstState};
 use crate::facts::ProblemTimes;
 use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
@@ -294,6 +294,8 @@ struct Wire {
     #[serde(default)]
     circumstances: Circumstances,
     #[serde(default)]
+    before_remark: Option<BeforeRemark>,
+    #[serde(default)]
     began_at: Option<DateTime<Utc>>,
     #[serde(default)]
     last_seen_at: Option<DateTime<Utc>>,
@@ -348,6 +350,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             within_limit: wire.within_limit,
             catching_up: wire.catching_up,
             circumstances: wire.circumstances,
+            before_remark: wire.before_remark.map(Arc::new),
             times: ProblemTimes { began_at: wire.began_at, last_seen_at: wire.last_seen_at },
             problem: wire.problem.map(Arc::new),
             moved: wire.moved,

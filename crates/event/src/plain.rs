@@ -76,6 +76,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         group: saved.group.as_deref().map(plain_group).map(Arc::new),
         addressee: None,
         circumstances: saved.circumstances,
+        before_remark: None,
         acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
         stability: saved.stability,
         notes: None,

@@ -137,6 +137,8 @@ pub(super) fn decide(
             Some(received),
             Situation::Open { news: None, has_changed, acknowledgement, is_recovered, circumstances, .. },
         ) => {
+            let circumstances =
+                if limits.keeps_alerts { circumstances.with_remarks_of(received.circumstances) } else { circumstances };
             let is_true = is_recovered == received.is_recovered && circumstances == received.circumstances;
             let interval = if is_true { limits.update_interval } else { Duration::ZERO };
             let edit = (has_changed && limits.can_edit).then(|| after(received.at, interval, now));

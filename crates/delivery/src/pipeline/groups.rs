@@ -8,6 +8,7 @@ use foldhash::fast::FixedState;
 use slab::Slab;
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
+use tidegate_event::internal::BeforeRemark;
 use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
@@ -25,6 +26,8 @@ use crate::{Integration, Timing};
 pub(super) struct Groups {
     /// Whether the destination tracks each member.
     pub(super) is_whole: bool,
+    /// Whether the destination is a pager, whose groups show no remarks of their members.
+    pub(super) is_pager: bool,
     all: Slab<Group>,
     /// The group that new members join, by the key that their route gives it. An open group keeps its own key.
     by_identity: HashMap<IssueKey, usize, FixedState>,
@@ -213,7 +216,9 @@ impl Groups {
             group.end(issue, placement.is_held);
         } else {
             self.of_member.insert(issue.key.clone(), id);
-            group.put(event, placement, now, effects);
+            let restored = if self.is_pager { BeforeRemark::restore(issue) } else { None };
+            let restored = restored.map(|issue| Arc::new(issue.into()));
+            group.put(restored.as_ref().unwrap_or(event), placement, now, effects);
         }
     }
 

@@ -11,6 +11,7 @@ use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::internal::saved;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
+use tidegate_sink::Keeps;
 
 pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
@@ -40,6 +41,7 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.is_whole = lane.outbox.profile().has_whole_groups();
+        state.groups.is_pager = lane.outbox.profile().keeps() == Keeps::Alerts;
         if let Some(singles) = lane.standalone.as_mut().and_then(Standalone::hand_over) {
             state.resume(singles);
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::saved;
 use tidegate_event::{Event, IssueEvent};
+use tidegate_sink::Keeps;
 
 use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, needs_attention};
 use super::duplicates::Duplicate;
@@ -88,7 +89,7 @@ impl Thread for Single {
                     severity: issue.severity,
                     first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
                     news: None,
-                    has_changed: progress.pending().is_some(),
+                    has_changed: progress.pending().is_some() && !is_remark_for_pager(issue, progress, outbox),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
                     circumstances: saved(&issue.key).circumstances,
@@ -117,6 +118,13 @@ impl Thread for Single {
         let next = next.filter(|next| next.purpose != Purpose::Close || self.progress(outbox).is_some_and(may_close));
         self.plan(next.map(|Decision { purpose, at }| Plan { purpose, at: Some(at) }), outbox, now);
     }
+}
+
+/// Returns whether the destination is a pager, and lacks only a remark of the event that waits.
+fn is_remark_for_pager(issue: &IssueEvent, progress: Progress<'_>, outbox: &Outbox) -> bool {
+    let Some(before) = &saved(&issue.key).before_remark else { return false };
+    let has_the_rest = (before.sequence..issue.sequence).contains(&progress.accepted_sequence());
+    outbox.profile().keeps() == Keeps::Alerts && has_the_rest && !progress.is_replay()
 }
 
 /// Returns whether an issue has recovered, but its event would be a first message, a rise or the end of an acknowledgement.

@@ -22,11 +22,14 @@ impl Ledger {
         let cluster = &round.views.resource;
         let before = self.composer.clusters.insert(cluster.cluster.clone(), Arc::clone(&round.state));
         let mut keys = self.add_leader_to_crashes(round);
-        if before.is_none_or(|before| safeguard::has_changed(&before, &round.state)) {
+        let has_new_advice = before.as_ref().is_some_and(|before| safeguard::has_changed(before, &round.state));
+        if before.is_none() || has_new_advice {
             let own = self.open().map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
             keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
         }
-        keys.iter().filter_map(|key| self.update(key, false, round.views.at)).collect()
+        let at = round.views.at;
+        let update = |key| if has_new_advice { self.update(key, false, at) } else { self.add_remark(key, at) };
+        keys.iter().filter_map(update).collect()
     }
 
     /// Records in each earlier crash of a cluster whether that has a leader. Returns the issues in which this has changed.

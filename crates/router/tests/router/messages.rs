@@ -7,16 +7,16 @@ use chrono::TimeDelta;
 use tidegate_detect::{ClusterConsensus, Detector, IssueDetails, NodeFatal};
 use tidegate_event::{
     ClusterState, ClusterViews, EventLoss, Fields, IssueKey, LogLevel, LogRecord, NodeState, NodeView, Presence,
-    Resource, Severity, ViewError, ViewErrorKind,
+    Resource, Severity, View, ViewError, ViewErrorKind,
 };
-use tidegate_router::{Mute, MuteMatcher, Recipients, Records, RouteSettings, TimelineKind};
-use tidegate_sink::Profile;
+use tidegate_router::{Integration, Mute, MuteMatcher, Recipients, Records, Route, RouteSettings, TimelineKind};
+use tidegate_sink::{Keeps, Profile};
 use tokio::time::Instant;
 
 use crate::acknowledgements::{timeline, with_settings};
 use crate::alerts::last;
 use crate::mock_sink::MockSink;
-use crate::world::{Running, World, integration, resource, run, skip, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
 const NODES: [&str; 4] = ["db-1.db.prod.svc:2113", "db-2.db.prod.svc:2113", "vm:1", "vm:2"];
 
@@ -34,12 +34,15 @@ async fn gossip(world: &World, router: &Running, has_lone_leader: bool) {
 }
 
 async fn publish(world: &World, router: &Running, state: ClusterState) {
-    let failed = |node: &NodeState| Some(NodeView { node: node.name.clone(), view: Err(node.error.clone()?) });
+    let view = |node: &NodeState| {
+        let response = (node.presence == Presence::Up).then(|| Ok(View::new(node.name.clone(), [])));
+        Some(NodeView { node: node.name.clone(), view: node.error.clone().map(Err).or(response)? })
+    };
     let views = ClusterViews {
         resource: Resource::new().with_cluster("orders"),
         at: world.now(),
         expected: None,
-        nodes: state.nodes.iter().filter_map(failed).collect(),
+        nodes: state.nodes.iter().filter_map(view).collect(),
     };
     router.handle.publish(Arc::new(state).into_signals(views)).await.expect("it runs");
     wait(1).await;
@@ -86,6 +89,50 @@ async fn advice_follows_the_cluster_at_once_and_silently_with_a_restart_at_any_p
             );
         }
         assert_eq!(timeline(&chat, start), ["0 open"; 3]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
+    let rounds = [true, false, true, false];
+    for restart in 0..=rounds.len() {
+        let world = World::new();
+        let sink = |name, keeps| {
+            MockSink::with(Profile::new(name).with_keeps(keeps).with_update_interval(Duration::from_secs(30)))
+        };
+        let (chat, pager, group) =
+            (sink("chat", Keeps::Messages), sink("pager", Keeps::Alerts), sink("group", Keeps::Alerts));
+        let by_kind = issues_and_notifications().with_route(Route::default().with_group_by(["alertname"]));
+        let builder = || {
+            let router = world.router().with_detector(node_fatal()).with_integration(integration("chat", &chat));
+            let router = router.with_integration(integration("pager", &pager));
+            router.with_integration(Integration::new("group", group.clone(), by_kind.clone()))
+        };
+        let mut router = run(builder()).await;
+        crash(&world, &router, NODES[0]).await;
+        for (index, has_leader) in rounds.into_iter().enumerate() {
+            if index == restart {
+                router.crash().await;
+                router = run(builder()).await;
+            }
+            let mut state = ClusterState::default();
+            state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
+            state.leaders.extend(has_leader.then(|| state.nodes[3].member.clone()));
+            state.nodes[3].presence = Presence::Up;
+            publish(&world, &router, state).await;
+            assert_eq!(last(&chat).summary.ends_with("the cluster has a leader"), has_leader, "restart {restart}");
+            wait(60).await;
+        }
+        assert_eq!([&pager, &group].map(|sink| sink.calls().len()), [1, 1], "restart {restart}");
+
+        // Another change is still an edit.
+        crash(&world, &router, NODES[0]).await;
+        wait(301).await;
+        assert_ne!(pager.calls().len(), 1);
+        assert!(
+            [&pager, &group].iter().all(|sink| last(sink).cause.starts_with(&last(&chat).cause)),
+            "restart {restart}"
+        );
     }
 }
 
