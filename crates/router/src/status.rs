@@ -139,6 +139,10 @@ pub struct IntegrationStatus {
     pub name: Name,
     /// Whether deliveries succeed.
     pub health: Health,
+    /// Whether it is working, or failing only because the service rejects single alerts while it accepts others.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub can_deliver: bool,
     /// The number of issues and notifications that wait or are being sent.
     pub issues_waiting: usize,
     /// The episodes that `escalate_after` holds, each with the time at which it escalates unless it is acknowledged.

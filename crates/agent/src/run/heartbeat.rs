@@ -10,7 +10,7 @@ use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
 use tidegate::http::{Call, HttpTransport, Transport};
 use tidegate::router::routing::RecipientFilter;
-use tidegate::router::{Handle, Health, Integration, Snapshot, SourceStatus, failed_integration};
+use tidegate::router::{Handle, Integration, Snapshot, SourceStatus, failed_integration};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
 use crate::failure::Failure;
@@ -93,9 +93,8 @@ impl Heartbeat {
         if let Some(source) = snapshot.sources.iter().find(hangs) {
             return Some(format!("source {} sends no data", source.name));
         }
-        let is_working = |name: &Name| {
-            snapshot.integrations.iter().any(|status| status.name == *name && status.health == Health::Working)
-        };
+        let is_working =
+            |name: &Name| snapshot.integrations.iter().any(|status| status.name == *name && status.can_deliver);
         let filter = RecipientFilter::of(integrations);
         let mut alerting = integrations.iter().filter(|one| filter.includes(one) && receives_issues(one)).peekable();
         // An agent that only forwards logs sends heartbeats too.

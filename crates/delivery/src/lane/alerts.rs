@@ -12,7 +12,7 @@ use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
 use super::record::{LaneRecord, alerts_key};
-use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
+use super::{DeadLetter, Gate, Health, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
 use crate::deprecated::Standalone;
 use crate::pipeline::Singles;
 use crate::saved::record::Record;
@@ -147,6 +147,12 @@ impl AlertLane {
     #[doc(hidden)]
     pub fn last_rejection(&self) -> Option<DateTime<Utc>> {
         self.outbox.last_episodes().filter_map(Progress::rejected_at).max()
+    }
+
+    /// Returns whether the only failure since the last success is the rejection of single alerts, while others pass.
+    #[doc(hidden)]
+    pub fn rejects_only_some(&self, gate: &Gate, last_success: Option<DateTime<Utc>>) -> bool {
+        (gate.health() == Health::Working || gate.is_only_rejecting()) && self.outbox.rejects_only_some(last_success)
     }
 
     /// Returns the severity with which the destination shows an issue or a group.

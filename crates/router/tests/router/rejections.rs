@@ -3,7 +3,7 @@
 use chrono::TimeDelta;
 use tidegate_event::{Event, EventKind, LogRecord, Signal};
 use tidegate_router::{Integration, Policy, Route, RouteSettings, Subscription};
-use tidegate_sink::{Keeps, Profile};
+use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::Space;
 
 use crate::alerts::{alert, submit};
@@ -70,6 +70,36 @@ async fn an_invalid_event_delays_nothing_and_becomes_a_dead_letter() {
     skip(600).await;
     assert_eq!((is_reported(&router).await, sink.calls().len()), (false, calls));
     assert_eq!(router.handle.snapshot().await.expect("it runs").integrations[0].rejected, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn integration_can_deliver_while_it_rejects_only_some_alerts() {
+    let can_deliver =
+        async |router: &Running| router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
+    for rejected in [&["bad"][..], &["bad", "bad-too"]] {
+        let (world, sink, mut router) = start().await;
+        sink.always(Response::RejectIf(
+            |event| matches!(event, Event::Issue(issue) if issue.key.resource().to_string().contains("bad")),
+        ));
+        for node in rejected {
+            router.publish(world.level(node, 0.9)).await;
+        }
+        wait(1).await;
+        assert!(!can_deliver(&router).await, "it may reject everything");
+        router.publish(world.level("good", 0.9)).await;
+        for second in 0..400 {
+            wait(1).await;
+            assert!(can_deliver(&router).await, "{rejected:?} after {second} s");
+            if second == 200 {
+                router.stop().await;
+                router = run(world.router().with_integration(integration("ops", &sink))).await;
+            }
+        }
+        sink.always(if rejected.len() == 1 { Response::Reject } else { Response::Fail(SinkErrorKind::Unreachable) });
+        router.publish(world.level("next", 0.9)).await;
+        wait(1).await;
+        assert!(!can_deliver(&router).await, "{rejected:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -80,6 +80,9 @@ pub(crate) struct Delivered {
     /// Only a former key has received it. The present one may belong to other people.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_inherited: bool,
+    /// The service rejects this alert, and has accepted other events since it first did.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_rejected_alone: bool,
 }
 
 /// An episode whose close was not sent: the issue has returned within `group_interval`, or its service is still stopped.

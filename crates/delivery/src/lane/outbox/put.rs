@@ -187,6 +187,8 @@ impl Outbox {
             entry.not_before = None;
         }
         let Episode { pending, delivered, .. } = entry.episode_or_new(waiting.stamp().episode);
+        // The next event of a group can list other alerts.
+        delivered.is_rejected_alone &= waiting.issue().is_none_or(|issue| issue.key.group().is_none());
         // A pager is silent from the moment of its own acknowledgement, so it needs the end even if it never gets this event.
         let is_own = |given: &&Acknowledgement| given.origin.as_ref() == Some(self.profile.destination());
         let own = waiting.acknowledgement().filter(is_own).filter(|_| self.profile.keeps() == Keeps::Alerts);

@@ -53,6 +53,11 @@ impl Rejections {
         self.waiting.contains(&entry) || self.letters.contains_key(&entry)
     }
 
+    /// Returns whether the service has accepted an event that was sent after the first rejection of an entry.
+    pub(super) fn have_others_passed(&self, entry: usize, accepted: u64) -> bool {
+        self.all.get(&entry).is_some_and(|rejection| accepted > rejection.earlier)
+    }
+
     /// Returns the dead letter of an entry that is still retried.
     pub(super) fn letter(&self, entry: usize) -> Option<DeliveryId> {
         self.letters.get(&entry).map(|(letter, _)| *letter)

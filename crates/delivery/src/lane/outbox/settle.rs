@@ -149,6 +149,7 @@ impl Outbox {
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         delivered.may_be_acknowledged = false;
         delivered.may_be_closed = false;
+        delivered.is_rejected_alone = false;
         delivered.receipt = receipt.or(delivered.receipt.take());
         // An accepted close may resolve an episode that has overtaken it.
         self.entries[ended.id].overtaking = Overtaking::No;
@@ -205,7 +206,9 @@ impl Outbox {
         let entry = &mut self.entries[ended.id];
         let episode = ended.waiting.stamp().episode;
         if verdict != AfterRejection::SendPlain && !is_response {
-            entry.episode_or_new(episode).rejected_at = Some(ended.at);
+            let Episode { rejected_at, delivered, .. } = entry.episode_or_new(episode);
+            *rejected_at = Some(ended.at);
+            delivered.is_rejected_alone |= self.rejections.have_others_passed(ended.id, gate.accepted());
         }
         match verdict {
             AfterRejection::DeadLetter => return Some(self.give_up(ended, reason, gate.checks_rejections())),

@@ -87,9 +87,14 @@ impl IntegrationState {
         let alerts = &self.alerts;
         let batch = self.batch.as_ref();
         let results = &self.results;
+        let health = self.health(former);
+        let is_closing = self.closing.is_some() || former.is_some_and(|former| former.closing.is_some());
+        let can_deliver =
+            health == Health::Working || (!is_closing && alerts.rejects_only_some(&self.gate, results.last_success));
         IntegrationStatus {
             name: self.integration.name().clone(),
-            health: self.health(former),
+            health,
+            can_deliver,
             issues_waiting: alerts.waiting(),
             escalations: self.pipeline.escalations(),
             batch_waiting: batch.map_or(0, BatchLane::waiting),
