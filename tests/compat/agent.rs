@@ -176,6 +176,11 @@ fn accepts_the_configuration_files_of_2f3901ca() {
     assert_eq!(check_samples("2f3901ca", &secrets, &[]), 9);
 }
 
+#[test]
+fn accepts_the_configuration_files_of_4b2bde96() {
+    assert_eq!(check_samples("4b2bde96", &[], &[]), 2);
+}
+
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
 fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");

@@ -44,6 +44,9 @@ mod commit_2f3901ca;
 #[path = "programs/367728cf/platform/src/main.rs"]
 mod commit_367728cf;
 #[cfg(test)]
+#[path = "programs/4b2bde96/platform/src/main.rs"]
+mod commit_4b2bde96;
+#[cfg(test)]
 #[path = "programs/e0c869f2/mod.rs"]
 mod commit_e0c869f2;
 #[cfg(test)]

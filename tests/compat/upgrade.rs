@@ -25,6 +25,7 @@ mod commit_0702b26b;
 mod commit_232e2cba;
 mod commit_2f3901ca;
 mod commit_367728cf;
+mod commit_4b2bde96;
 mod commit_85464003;
 mod commit_85abf3e0;
 mod commit_e0c869f2;
