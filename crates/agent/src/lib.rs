@@ -32,6 +32,7 @@ mod query;
 mod report;
 mod run;
 mod service;
+mod state_files;
 #[cfg(test)]
 mod tests;
 mod toml;

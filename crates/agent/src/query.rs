@@ -8,6 +8,7 @@ use tidegate::config::{Config, Storage};
 use tidegate::postgres::check_not_moved;
 use tidegate::router::{AlertSettings, Integration, MuteWindow};
 use tidegate::store::StoreErrorKind;
+use tidegate::store::disk::Directory;
 
 use crate::args::StateArgs;
 use crate::context::Context;
@@ -15,7 +16,7 @@ use crate::failure::{Failure, chain};
 use crate::program::{PROGRAM, command};
 use crate::run::integrations::valid_integrations;
 use crate::run::requests::{Request, Tools};
-use crate::run::state::{self, LOGS, failure};
+use crate::run::state::{self, LOGS, Opened, failure};
 use crate::run::{control, shard};
 use crate::{hint, report, user};
 
@@ -117,10 +118,14 @@ pub(crate) fn denied(dir: &Path, error: &dyn Error) -> Failure {
 /// Answers a request about the stored state, and prints the answer on standard output.
 pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -> Result<String, Failure> {
     let Stored { dir, storage, config } = stored(args, context)?;
-    let dir = user::enter(&dir)?;
+    let dir = user::enter(&dir).map_err(|error| Failure::failed(&error))?;
     // The running program needs neither the file nor the secrets in the environment of this one.
-    let answer = match state::open(&dir, &storage).await {
-        Ok(state) => {
+    let answer = match state::open(&Directory::new(&dir), storage.bulk_bytes()).await {
+        // It would close an alert, and could not record that.
+        Ok(Opened::Full(_, error)) if matches!(request, Request::Close(_)) && !shard::is_shard_folder(&dir) => {
+            return Err(failure(&dir, &error));
+        }
+        Ok(Opened::WithSpace(state) | Opened::Full(state, _)) => {
             let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), context);
             let registry = context.registry.clone();
             let of_route = config.as_ref().filter(|_| matches!(request, Request::Route(_)));

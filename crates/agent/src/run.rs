@@ -8,7 +8,6 @@ mod file_watch;
 pub(crate) mod flags;
 mod heartbeat;
 pub(crate) mod integrations;
-mod private_file;
 pub(crate) mod reload;
 pub(crate) mod requests;
 mod rights;

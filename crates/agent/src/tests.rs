@@ -52,3 +52,11 @@ fn report_does_not_import_run() {
         assert_absent(&source(path), "run::");
     }
 }
+
+#[test]
+fn the_rights_of_root_do_not_depend_on_the_agent() {
+    for path in ["user.rs", "user", "state_files.rs"] {
+        assert_absent(&source(path), "crate::run");
+        assert_absent(&source(path), "crate::failure");
+    }
+}

@@ -1,3 +1,4 @@
+use std::cell::Cell;
 use std::fmt;
 use std::fs::File;
 use std::io::Read;
@@ -27,6 +28,26 @@ enum Origin {
     Literal(Arc<Zeroizing<String>>),
     Env(Arc<str>),
     File(Arc<SecretFile>),
+    /// It was created for another user, and is never read again.
+    Fixed(Arc<Fixed>),
+}
+
+struct Fixed {
+    /// Where it was read, for messages.
+    origin: String,
+    text: Result<Arc<Zeroizing<String>>, SecretError>,
+}
+
+impl PartialEq for Fixed {
+    fn eq(&self, other: &Self) -> bool {
+        self.origin == other.origin && self.text.as_ref().ok() == other.text.as_ref().ok()
+    }
+}
+
+impl Eq for Fixed {}
+
+thread_local! {
+    static IS_OF_OTHER_USER: Cell<bool> = const { Cell::new(false) };
 }
 
 struct SecretFile {
@@ -50,7 +71,12 @@ impl Secret {
 
     /// Creates a secret that is stored in an environment variable. What a file may have around it is ignored here too.
     pub fn from_env(name: impl Into<Arc<str>>) -> Self {
-        Self { origin: Origin::Env(name.into()) }
+        let secret = Self { origin: Origin::Env(name.into()) };
+        if IS_OF_OTHER_USER.get() {
+            let reason = std::io::Error::other("the variables of root are not available to a file of another user");
+            return secret.fixed(Err(secret.error(SecretErrorKind::Unreadable, Some(Arc::new(reason)))));
+        }
+        secret
     }
 
     /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so are the
@@ -60,11 +86,28 @@ impl Secret {
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
         static FILES: InUse<SecretFile> = InUse::empty();
         let path = path.into();
+        if IS_OF_OTHER_USER.get() {
+            let secret = Self { origin: Origin::File(Arc::new(SecretFile { path, last_good: OnceLock::new() })) };
+            return secret.fixed(secret.reveal().map(|Revealed(text)| text));
+        }
         let new = || FILES.add(&path, SecretFile { path: path.clone(), last_good: OnceLock::new() });
         let secret = Self { origin: Origin::File(FILES.find(&path).unwrap_or_else(new)) };
         // The first use of a pager's key can be weeks later. It reports any error.
         let _ = secret.reveal();
         secret
+    }
+
+    /// Declares that the calling thread has the rights of another user than the process.
+    ///
+    /// Its new secrets read their file only once, because a later use would read it with the rights of the process. They read no
+    /// environment variables.
+    #[doc(hidden)]
+    pub fn limit_to_user_of_thread() {
+        IS_OF_OTHER_USER.set(true);
+    }
+
+    fn fixed(&self, text: Result<Arc<Zeroizing<String>>, SecretError>) -> Self {
+        Self { origin: Origin::Fixed(Arc::new(Fixed { origin: self.to_string(), text })) }
     }
 
     /// Reads the secret.
@@ -83,6 +126,7 @@ impl Secret {
                 Arc::new(Zeroizing::new(bare(&text).to_owned()))
             }
             Origin::File(file) => self.read_renewed(file)?,
+            Origin::Fixed(fixed) => fixed.text.clone()?,
         };
         if text.is_empty() {
             return Err(self.error(SecretErrorKind::Empty, None));
@@ -188,6 +232,7 @@ impl fmt::Display for Secret {
             Origin::Literal(_) => f.write_str("a literal"),
             Origin::Env(name) => write!(f, "the environment variable {name}"),
             Origin::File(file) => write!(f, "the file {}", file.path.display()),
+            Origin::Fixed(fixed) => f.write_str(&fixed.origin),
         }
     }
 }
@@ -198,6 +243,7 @@ impl fmt::Debug for Secret {
             Origin::Literal(_) => f.write_str("Secret(literal, ***)"),
             Origin::Env(name) => write!(f, "Secret(env {name}, ***)"),
             Origin::File(file) => write!(f, "Secret(file {}, ***)", file.path.display()),
+            Origin::Fixed(fixed) => write!(f, "Secret({}, ***)", fixed.origin),
         }
     }
 }

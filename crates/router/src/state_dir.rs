@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tidegate_delivery::{SavedEvents, SourcePosition};
+use tidegate_store::disk::{Directory, Folder};
 use tidegate_store::{
     Change, DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind,
 };
@@ -43,24 +44,31 @@ impl StateDir {
     /// When the folder is in use, damaged or not writable. A full disk is no error: the stores can then be read, and accept
     /// writes once there is space.
     pub async fn open(dir: impl AsRef<Path> + Send, bulk_bytes: u64) -> Result<Self, StoreError> {
-        let dir = dir.as_ref().to_path_buf();
-        let folder = dir.clone();
-        let state = Arc::new(blocking(move || DiskState::open(folder)).await?);
+        Self::open_in(&Directory::new(dir.as_ref()), bulk_bytes).await
+    }
+
+    /// Like [`open`](Self::open), for a subdirectory of another state directory too.
+    #[doc(hidden)]
+    pub async fn open_in(directory: &Directory, bulk_bytes: u64) -> Result<Self, StoreError> {
+        let dir = directory.path();
+        let folder = Arc::new(Folder::created_by_lock(directory.clone()));
+        let state = Arc::new(blocking(move || DiskState::open_in(folder)).await?);
         let records = Records::new(Arc::clone(&state));
         let failed = |error| StoreError::new(StoreErrorKind::Io, "reading the state").with_source(error);
         // If a log was deleted, the new one starts after the positions that its readers have stored.
         let [journal_end, bulk_end] = records.farthest().await.map_err(failed)?;
         let open = async |name: &str, options: DiskLogOptions| {
-            let folder = dir.join(name);
-            blocking(move || DiskLog::open(folder, options)).await.map(Arc::new)
+            let folder = Arc::new(Folder::created_by_lock(directory.join(name)));
+            blocking(move || DiskLog::open_in(folder, options)).await.map(Arc::new)
         };
         let options = DiskLogOptions::bounded(bulk_bytes).with_cache_bytes(CACHE_BYTES).with_least_end(bulk_end);
         let bulk = open(Self::BULK, options).await?;
         let mut journal = None;
-        let folder = dir.join(Self::JOURNAL);
-        if folder.exists() {
+        if dir.join(Self::JOURNAL).exists() {
             if records.has_converted_journal().await.map_err(failed)? {
-                let removed = blocking(move || Ok(std::fs::remove_dir_all(folder))).await?;
+                let directory = directory.clone();
+                let remove = move || std::fs::remove_dir_all(directory.enter()?.path().join(Self::JOURNAL));
+                let removed = blocking(move || Ok(remove())).await?;
                 removed.unwrap_or_else(|error| tracing::warn!(%error, "cannot delete the old journal"));
             } else {
                 journal = Some(open(Self::JOURNAL, DiskLogOptions::new().with_least_end(journal_end)).await?);

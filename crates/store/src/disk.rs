@@ -37,6 +37,10 @@
 //!
 //! A log opens on a full disk too. Its events can be read, and appends fail until there is space.
 //!
+//! # Root
+//! If another user can write the folder, a process of root follows no link there, and opens no file that has a second name.
+//!
+//! # Damage
 //! Damage is reported with file and offset: by [`DiskLog::open`] in the last segment, by
 //! [`read`](crate::EventLog::read) in the others. [`repair`] removes the damaged part.
 
@@ -44,6 +48,7 @@ mod batch;
 mod bytes;
 mod copy;
 mod decode;
+mod directory;
 mod encode;
 mod error;
 mod files;
@@ -67,6 +72,8 @@ mod view;
 mod walk;
 mod writer;
 
+#[doc(hidden)]
+pub use directory::{Directory, Entered, Pinned};
 pub use files::{File, Files};
 pub use folder::Folder;
 pub use lock::DirLock;

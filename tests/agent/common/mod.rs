@@ -6,6 +6,7 @@ pub(crate) mod services;
 pub(crate) mod site;
 pub(crate) mod slack;
 pub(crate) mod terminal;
+pub(crate) mod volume;
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;

@@ -55,7 +55,15 @@ impl Site {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let mut command = command(&self.program, args);
+        let mut command = match self.mounts {
+            Some(process) => {
+                let enter = ["--target", &process.to_string(), "--user", "--mount", "--preserve-credentials", "--"];
+                let mut inside = command("nsenter".as_ref(), &enter);
+                inside.arg(&self.program).args(args);
+                inside
+            }
+            None => command(&self.program, args),
+        };
         command.arg("--config").arg(self.path("tidegate.toml")).envs(self.variables.iter().cloned());
         command
     }
@@ -104,12 +112,6 @@ impl Site {
     /// Starts `tidegate run` with these flags.
     pub(crate) fn start_with(&self, flags: &[&str]) -> Agent {
         let mut command = self.command(&[&["run"], flags].concat());
-        if let Some(process) = self.mounts {
-            let mut inside = Command::new("nsenter");
-            inside.args(["--target", &process.to_string(), "--user", "--mount", "--preserve-credentials", "--"]);
-            inside.arg(command.get_program()).args(command.get_args()).env_remove("TIDEGATE_LOG");
-            command = inside;
-        }
         let output = tempfile::NamedTempFile::new_in(self.folder.path()).expect("created").into_temp_path();
         let file = std::fs::File::options().append(true).open(&output).expect("opened");
         command.stdout(file.try_clone().expect("cloned")).stderr(file);

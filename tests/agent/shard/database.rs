@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::common::assert_contains;
+use crate::common::volume::Volume;
 use crate::receiver::{CLOSED, OPENED};
 use crate::setup::{Alert, SHORT, Shard, start_database};
 
@@ -53,6 +54,27 @@ async fn a_standby_reports_the_loss_of_the_database_and_the_active_agent() {
     shard.receiver.wait_for("monitoring-down", OPENED).await;
     assert_eq!(shard.receiver.about("monitoring-down")[0].data["severity"], "critical");
     assert!(!b.is_active().await);
+
+    database.restart();
+    shard.receiver.wait_for("monitoring-down", CLOSED).await;
+    shard.flush(&b, "Recovered").await;
+    shard.receiver.assert_one_episode("monitoring-down");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_standby_with_a_full_disk_resolves_the_outage_and_takes_over() {
+    let mut database = start_database();
+    let shard = Shard::new(&database, SHORT).await;
+    let (mut a, mut b) = (shard.member("a", "").await, shard.member("b", "").await);
+    let Some(volume) = Volume::mount(&b.site) else { return };
+    b.site = b.site.with_mounts_of(volume.holder.id());
+    volume.fill();
+    a.start_active().await;
+    b.start_standby().await;
+    database.stop();
+    a.kill();
+    shard.receiver.wait_for("monitoring-down", OPENED).await;
 
     database.restart();
     shard.receiver.wait_for("monitoring-down", CLOSED).await;

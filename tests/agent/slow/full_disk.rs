@@ -1,10 +1,5 @@
-//! A state folder on a small volume that fills up. The tests are skipped if this user cannot mount a volume, and fail then
-//! if `TIDEGATE_MUST_MOUNT` is set.
+//! A state folder on a small volume that fills up.
 
-use std::fs::{self, File};
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use tidegate::event::{Event, Notification};
@@ -13,67 +8,11 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::common::http::get;
-use crate::common::site::{Agent, Site};
+use crate::common::site::Agent;
 use crate::common::slack::Slack;
-use crate::common::{TIME_LIMIT, wait_until};
+use crate::common::volume::Volume;
+use crate::common::{TIME_LIMIT, assert_contains, wait_until};
 use crate::feed::{Feed, notification};
-
-/// A volume of 4 MiB over the state folder, in the mount namespace of a process.
-struct Volume {
-    holder: Child,
-    folder: PathBuf,
-}
-
-impl Volume {
-    /// Returns `None` if the system does not allow it.
-    fn mount(site: &Site) -> Option<Self> {
-        let folder = site.path("state");
-        fs::create_dir_all(&folder).expect("created");
-        let script = "mount -t tmpfs -o size=4m tmpfs \"$0\" && echo mounted && exec sleep 1000";
-        let mut holder = Command::new("unshare");
-        holder.args(["--map-root-user", "--mount", "sh", "-c", script]).arg(&folder);
-        let mut holder = match holder.stdout(Stdio::piped()).spawn() {
-            Ok(holder) => holder,
-            Err(error) => return skip(&format!("cannot run `unshare`: {error}")),
-        };
-        let mut output = String::new();
-        let _ = BufReader::new(holder.stdout.take().expect("piped")).read_line(&mut output); // may have no output
-        if output != "mounted\n" {
-            let _ = holder.wait();
-            return skip("cannot mount a volume");
-        }
-        Some(Self { holder, folder })
-    }
-
-    /// Returns the path of the folder in the namespace of the holder.
-    fn path(&self) -> PathBuf {
-        PathBuf::from(format!("/proc/{}/root{}", self.holder.id(), self.folder.display()))
-    }
-
-    fn fill(&self) {
-        let mut filler = File::create(self.path().join("filler")).expect("created");
-        for length in [64 << 10, 4 << 10, 1] {
-            while filler.write_all(&vec![1; length]).is_ok() {}
-        }
-    }
-
-    fn free(&self) {
-        fs::remove_file(self.path().join("filler")).expect("removed");
-    }
-}
-
-impl Drop for Volume {
-    fn drop(&mut self) {
-        let _ = self.holder.kill();
-        let _ = self.holder.wait();
-    }
-}
-
-fn skip(reason: &str) -> Option<Volume> {
-    assert!(std::env::var_os("TIDEGATE_MUST_MOUNT").is_none(), "{reason}");
-    println!("skipped: {reason}");
-    None
-}
 
 /// Sends 20 notifications of 40 kB, which do not fit on the full volume.
 fn send_large_events(feed: &Feed) -> JoinHandle<()> {
@@ -213,4 +152,26 @@ async fn start_without_space(has_crashed: bool) {
     }
     assert!(volume.path().join("control.sock").exists());
     agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn close_sends_nothing_that_it_cannot_record() {
+    let slack = Slack::start().await;
+    let (site, feed) = Feed::site(&slack.integration("ops", ""));
+    let Some(volume) = Volume::mount(&site) else { return };
+    let site = site.with_mounts_of(volume.holder.id());
+    let agent = site.start();
+    feed.fill("/data", 0.95).await;
+    wait_until("open", || slack.is_open()).await;
+    agent.stop().await;
+    // A stop leaves no changes in this file, only reserved space.
+    std::fs::remove_file(volume.path().join("state.log")).expect("deleted");
+    volume.fill();
+
+    assert_contains(&site.fail(&["close", "--integration", "ops"]), &["free some space"]);
+    assert!(slack.is_open());
+    site.succeed(&["mute", "list"]);
+    volume.free();
+    site.succeed(&["close", "--integration", "ops"]);
+    assert!(!slack.is_open());
 }

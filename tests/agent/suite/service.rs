@@ -1,5 +1,7 @@
 //! The commands on a machine with the service. The tests need root, and are skipped for other users.
 
+mod links;
+
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, symlink};
 use std::path::{Path, PathBuf};
@@ -207,6 +209,7 @@ async fn integration_in_the_state_directory_cannot_send_a_file_of_root() {
     let slack = Slack::start().await;
     let chat = slack.integration("chat", "").replace(&format!("\"{TOKEN}\""), "{ file = '/etc/token' }");
     machine.write("lib/tidegate/integrations.toml", &chat, 0o644);
+    machine.give("lib/tidegate/integrations.toml", SERVICE, 0o600);
     machine.write("etc/token", TOKEN, 0o600);
     assert_contains(&machine.run(ROOT, "test chat", 2), &["/etc/token", "denied"]);
     assert!(slack.server.received().is_empty());
@@ -224,18 +227,13 @@ async fn agent_that_is_started_as_root_stays_root() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn agent_of_an_earlier_version_stays_root() {
-    let heartbeat = "[heartbeat]\nurl = { file = 'url' }\n";
-    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}{heartbeat}")) else { return };
-    machine.write("etc/tidegate/url", "http://127.0.0.1:1/", 0o600);
+async fn agent_stays_root_if_the_owner_could_not_open_its_state() {
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
     // Version 0.1.5 leaves this if the owner ran it once, and root ran it after that.
     machine.run(ROOT, "mute --node a --for 1h", 0);
-    machine.write("lib/tidegate/last-start.txt", "  state         /var/lib/tidegate\n", 0o600);
-    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o600);
+    machine.write("lib/tidegate/bulk/lock", "", 0o600);
     let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
     assert!(!summary.contains("runs as the user"), "{summary}");
-    // The file has the same owner while that version still runs.
-    machine.give("lib/tidegate/last-start.txt", SERVICE, 0o644);
     assert_contains(&machine.run(ROOT, "status", 0), &["Sources:"]);
     stop(agent);
 }
@@ -276,6 +274,12 @@ fn check_warns_of_a_secret_that_the_service_cannot_read() {
     let warning =
         "warning: the service's user cannot read /etc/tidegate/url; run: sudo chgrp tidegate /etc/tidegate/url";
     assert_contains(&machine.run(ROOT, "check", 0), &[warning]);
+    // A person has copied the state of a trial.
+    machine.give("lib/tidegate", ANNA, 0o700);
+    assert_contains(&machine.run(ROOT, "check", 0), &[warning]);
+    machine.give("etc/tidegate/url", ROOT, 0o640);
+    assert!(!machine.run(ROOT, "check", 0).contains("cannot read"));
+    machine.give("etc/tidegate/url", ROOT, 0o600);
     fs::remove_dir(machine.path("lib/tidegate")).expect("deleted");
     assert_contains(&machine.run(ROOT, "check /etc/tidegate/tidegate.toml", 0), &[warning]);
     machine.give("etc/tidegate/url", ROOT, 0o640);
@@ -309,10 +313,10 @@ fn probe_reads_the_logs_with_the_rights_of_the_service() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn owner_who_runs_sudo_gets_the_rights_of_root() {
+async fn agent_stays_root_in_the_directory_of_a_person() {
     let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
     machine.give("lib/tidegate", ANNA, 0o700);
-    let (agent, _) = machine.start(machine.command(ROOT, &format!("run {FOR_SERVICE}")).env("SUDO_USER", "anna")).await;
+    let (agent, _) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
     assert!(!files_of_root(&machine.path("lib/tidegate")).is_empty());
     stop(agent);
 }

@@ -29,7 +29,7 @@ use crate::run::session::or_stopped;
 use crate::run::socket::ServerKind;
 use crate::run::stop::Stop;
 use crate::run::{certificate, control, shard};
-use crate::user::Owner;
+use crate::user::User;
 
 /// Validates a file, and with `--probe` the credentials of its integrations and the figures that its sources measure.
 pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Failure> {
@@ -57,7 +57,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     }
     // At the end, where people look.
     let mut warnings = import_warnings(context.file.path()) + &left_open(&configuration).await;
-    warnings += &configuration.unreadable_for_service()?;
+    warnings += &configuration.unreadable_for_service().await;
     if !args.probe {
         return Ok(text + &routing.warnings(&FoundNames::new()) + &warnings);
     }
@@ -67,7 +67,6 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     // The report still reads the detectors of `plan`.
     let copy = configuration.file.as_ref().map(|file| file.config.build(&context.registry)).transpose();
     let detectors = copy.map_err(Failure::Config)?.map(|mut plan| plan.take_detectors()).unwrap_or_default();
-    configuration.prepare_to_send()?;
     let probing = async {
         let mut failures = Vec::new();
         if let Some(settings) = plan.shared_state()
@@ -76,14 +75,15 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
             failures.push(format!("shard {}", settings.shard()));
         }
         // Root can read the logs and volumes that the service cannot.
-        let user = configuration.service_user();
-        let rights = user.as_ref().map(Owner::borrow_rights).transpose()?;
+        let user = configuration.service_user().await;
+        let borrow_rights = |user: &User| user.borrow_rights().map_err(|error| Failure::failed(&error));
+        let rights = user.as_ref().map(borrow_rights).transpose()?;
         let mut round = Round::run(plan, &kinds, detectors, Series::new(plan)).await;
         drop(rights);
         for source in plan.sources() {
             // The probe of a cluster reads no files, and may need root to reach the agent.
             let user = if source.kurrentdb().is_some() { None } else { user.as_ref() };
-            let _rights = user.map(Owner::borrow_rights).transpose()?;
+            let _rights = user.map(borrow_rights).transpose()?;
             if !probe_source(source, &round, plan, screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }

@@ -2,8 +2,9 @@
 
 use std::fmt::Write as _;
 use std::path::Path;
+use std::sync::Arc;
 
-use tidegate::store::disk::{self, Damage};
+use tidegate::store::disk::{self, Damage, Directory, Folder};
 use tidegate::store::{DiskState, StoreError, StoreErrorKind};
 
 use crate::args::RepairArgs;
@@ -15,7 +16,7 @@ use crate::user;
 
 /// Checks the state file, and reads both logs completely. Blocks the thread.
 pub(crate) fn run(args: &RepairArgs, context: &Context) -> Result<String, Failure> {
-    let dir = user::enter(&stored(&args.state, context)?.dir)?;
+    let dir = user::enter(&stored(&args.state, context)?.dir).map_err(|error| Failure::failed(&error))?;
     // The agent does the same at its start. It repairs single records by itself.
     DiskState::open(&dir).map_err(|error| refused(&dir, &error))?;
     let mut text = String::new();
@@ -25,7 +26,8 @@ pub(crate) fn run(args: &RepairArgs, context: &Context) -> Result<String, Failur
         if !folder.exists() {
             continue;
         }
-        let examined = if args.yes { disk::repair(&folder) } else { disk::inspect(&folder) };
+        let files = Folder::created_by_lock(Directory::new(&dir).join(log));
+        let examined = if args.yes { disk::repair_in(Arc::new(files)) } else { disk::inspect_in(&files) };
         let damages = examined.map_err(|error| refused(&folder, &error))?;
         found += damages.len();
         for Damage { file, offset, bytes, events, why, .. } in &damages {

@@ -1,5 +1,6 @@
 //! `tidegate run`.
 
+use std::io;
 use std::path::Path;
 
 use tidegate::config::{Config, Storage};
@@ -18,8 +19,8 @@ use crate::run::monitor;
 use crate::run::session::or_stopped;
 use crate::run::shard::{self, Member};
 use crate::run::stop::Stop;
-use crate::service::Starter;
-use crate::user::Owner;
+use crate::service::{self, Starter};
+use crate::user;
 
 /// Monitors until stopped. Returns a summary of the end.
 pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Failure> {
@@ -32,12 +33,13 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
     }
     let starter = Starter::of_process();
     program::set_invocation(invocation_for_agent(args.file(), starter));
+    let switch_user = |dir: Option<&Path>| switch_user(dir, starter, screen).map_err(|error| Failure::failed(&error));
     let configuration = if let Some(path) = args.file() {
         let config = Config::read(path).map_err(Failure::Config)?;
-        switch_user(config.storage().ok().as_ref().and_then(Storage::dir), starter, screen)?;
+        switch_user(config.storage().ok().as_ref().and_then(Storage::dir))?;
         Configuration::build_for_start(path, config, &context.registry)?
     } else {
-        switch_user(args.state_dir.as_deref(), starter, screen)?;
+        switch_user(args.state_dir.as_deref())?;
         Configuration::from_flags(&args, &context.registry)?
     };
     if let Some((settings, dir)) = configuration.plan.shared_state().zip(configuration.plan.storage().dir()) {
@@ -58,16 +60,13 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
     Ok(end.summary())
 }
 
-/// Becomes the owner of the state directory if root has typed the command. A unit or a container sets its user on purpose.
-fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> Result<(), Failure> {
-    let Some(dir) = dir.filter(|_| starter == Starter::Other) else { return Ok(()) };
-    let Some(owner) = Owner::of(dir) else { return Ok(()) };
-    // Such an agent may need the rights of root, for example to read the logs.
-    if owner.has_run_sudo() || owner.may_share_with_root(dir)? {
-        return Ok(());
-    }
-    if owner.can_reach(dir)? && owner.switch()? {
-        let (user, dir) = (owner.name(), dir.display());
+/// Becomes the service's user if root has typed the command for that user's state directory. A unit or a container sets its user
+/// on purpose.
+fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> io::Result<()> {
+    let (Some(dir), Starter::Other) = (dir, starter) else { return Ok(()) };
+    let Some(user) = user::of_state(dir).filter(|user| user.name() == service::USER) else { return Ok(()) };
+    if user.run(|| dir.exists()).unwrap_or(false) && user.switch()? {
+        let (user, dir) = (user.name(), dir.display());
         let note =
             format!("note: {PROGRAM} runs as the user {user}, who owns {dir}; to stay root, use a `state_dir` of root");
         screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));

@@ -164,7 +164,6 @@ fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String),
         Some(path) => Configuration::read(path, registry)?,
         None => Configuration::from_flags(&RunArgs::default(), registry)?,
     };
-    configuration.prepare_to_send()?;
     let name = escape(&configuration.name()).into_owned();
     // The simulated cluster is not among the `cluster_ids` of a file.
     let for_all_clusters = |one: &Integration| one.subscription().clone().with_clusters::<Name>([]);

@@ -7,13 +7,15 @@ use tidegate::postgres::{Shard, Transfer};
 use tidegate::router::StateDir;
 use tidegate::sinks::console::escape;
 use tidegate::store::Space;
+use tidegate::store::disk::Directory;
 
 use crate::args::{TransferArgs, TransferCommand};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::{PROGRAM, command};
 use crate::run::integrations::{self, sealed};
-use crate::run::state;
+use crate::run::state::{self, Opened};
+use crate::state_files::DATABASE;
 use crate::user;
 
 pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String, Failure> {
@@ -32,7 +34,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
     let shard = crate::run::shard::open(&settings)?;
     let name = format!("shard `{}`", settings.shard());
     let folder = escape(&dir.display().to_string()).into_owned();
-    let dir = &user::enter(dir)?;
+    let dir = &user::enter(dir).map_err(|error| Failure::failed(&error))?;
     Ok(match args.command {
         TransferCommand::Import { .. } => {
             let transfer = import(&shard, &settings, dir, &storage).await?;
@@ -58,7 +60,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
 async fn import(shard: &Shard, settings: &SharedState, dir: &Path, storage: &Storage) -> Result<Transfer, Failure> {
     let empty = || Failure::Failed(format!("{} has no state of a single agent of {PROGRAM}", dir.display()));
     // Opening it would create a state.
-    if matches!(dir.join(state::DATABASE).try_exists(), Ok(false)) {
+    if matches!(dir.join(DATABASE).try_exists(), Ok(false)) {
         return Err(empty());
     }
     let folder = open(dir, storage).await?;
@@ -95,7 +97,11 @@ async fn export(
 }
 
 async fn open(dir: &Path, storage: &Storage) -> Result<StateDir, Failure> {
-    let folder = state::open(dir, storage).await.map_err(|error| state::failure(dir, &error))?;
+    let folder = match state::open(&Directory::new(dir), storage.bulk_bytes()).await {
+        Ok(Opened::WithSpace(folder)) => folder,
+        // A transfer writes to both sides.
+        Ok(Opened::Full(_, error)) | Err(error) => return Err(state::failure(dir, &error)),
+    };
     if dir.join(StateDir::JOURNAL).exists() {
         let advice = "run a single agent with it once, which converts it";
         return Err(Failure::Failed(format!("{} has the format of an earlier version; {advice}", dir.display())));

@@ -20,8 +20,7 @@ use crate::run::stop::Stop;
 pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Failure> {
     let screen = &context.screen;
     let configuration = Configuration::read(context.file.path(), &context.registry)?;
-    screen.say(configuration.unreadable_for_service()?);
-    configuration.prepare_to_send()?;
+    screen.say(configuration.unreadable_for_service().await);
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {

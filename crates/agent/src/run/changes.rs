@@ -5,10 +5,7 @@ use std::path::Path;
 
 use tidegate::config::ChangedSection;
 
-use crate::run::private_file;
-
-/// The file in the state folder with the summary of the last start.
-pub(crate) const LAST_START: &str = "last-start.txt";
+use crate::state_files::{self, LAST_START};
 
 /// Returns the changed lines of the summary with a title, and saves it for the next start.
 pub(crate) fn since_last_start(dir: &Path, summary: &str) -> String {
@@ -26,20 +23,11 @@ pub(crate) fn describe(title: String, changed: &[ChangedSection], dir: Option<&P
     text + &dir.map(|dir| since_last_summary(dir, summary)).unwrap_or_default()
 }
 
-/// Returns whether the saved summary is from a version up to 0.1.5. Only those end it with a line break.
-///
-/// They wrote it in place, so its owner is the first user who ran the agent, not the last one.
-pub(crate) fn has_summary_of_unknown_user(dir: &Path) -> bool {
-    let file = dir.join(LAST_START);
-    file.is_file() && std::fs::read(file).is_ok_and(|summary| summary.ends_with(b"\n"))
-}
-
 /// Returns the changed lines of the summary, and saves it for the next start or reload.
 fn since_last_summary(dir: &Path, summary: &str) -> String {
-    let file = dir.join(LAST_START);
-    let before = std::fs::read_to_string(&file).unwrap_or_else(|_| summary.to_owned());
-    if let Err(error) = private_file::replace(&file, summary.trim_end_matches('\n').as_bytes()) {
-        tracing::warn!(%error, file = %file.display(), "cannot save the summary of the configuration");
+    let before = state_files::read(dir, LAST_START).unwrap_or_else(|_| summary.to_owned());
+    if let Err(error) = state_files::replace(dir, LAST_START, summary.as_bytes()) {
+        tracing::warn!(%error, file = %dir.join(LAST_START).display(), "cannot save the summary of the configuration");
     }
     missing(&before, summary, '-') + &missing(summary, &before, '+')
 }

@@ -6,28 +6,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg(unix)]
+use tidegate::store::disk::Directory;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use crate::run::reload;
 use crate::run::requests::{Request, Tools};
 use crate::run::shard::{self, Member};
+use crate::state_files::SOCKET;
 
 /// The maximum size of a request or response: 64 MiB, about ten thousand dead letters.
 #[cfg(unix)]
 const MAX_BYTES: u64 = 64 * 1024 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The name of the socket in the state folder.
-pub(crate) const SOCKET: &str = "control.sock";
-
-fn socket(dir: &Path) -> std::path::PathBuf {
-    dir.join(SOCKET)
-}
-
 /// Returns false if certainly no agent runs in `dir`. Another user may be unable to read the directory.
 pub(crate) fn may_have_socket(dir: &Path) -> bool {
-    socket(dir).try_exists().unwrap_or(true)
+    dir.join(SOCKET).try_exists().unwrap_or(true)
 }
 
 /// The text to print, or an error message.
@@ -76,8 +72,19 @@ pub(crate) async fn is_stopped(_: &Path) -> bool {
 
 #[cfg(unix)]
 async fn connect(dir: &Path) -> std::io::Result<tokio::net::UnixStream> {
-    let access = crate::user::access(dir).map_err(|failure| std::io::Error::other(failure.to_string()))?;
-    tokio::net::UnixStream::connect(socket(&access.path)).await
+    let dir = Directory::new(dir).enter()?;
+    tokio::net::UnixStream::connect(dir.pin(SOCKET)?.path()).await
+}
+
+/// Returns the user ID of the agent that runs in `dir`.
+#[cfg(unix)]
+pub(crate) async fn user_of_agent(dir: &Path) -> Option<u32> {
+    Some(connect(dir).await.ok()?.peer_cred().ok()?.uid())
+}
+
+#[cfg(not(unix))]
+pub(crate) async fn user_of_agent(_: &Path) -> Option<u32> {
+    None
 }
 
 #[cfg(unix)]
@@ -116,9 +123,8 @@ pub(crate) async fn serve(
     responder: watch::Receiver<Responder>,
     reloads: mpsc::Sender<reload::Request>,
 ) {
-    let path = socket(&dir);
-    let Some(listener) = listen(&path).await else { return };
-    let _remove = RemoveFile(path);
+    let Some(listener) = listen(&dir).await else { return };
+    let _remove = RemoveSocket(dir);
     loop {
         match listener.accept().await {
             Ok((mut stream, _)) => {
@@ -135,19 +141,22 @@ pub(crate) async fn serve(
 
 /// Creates the socket. On a full disk, it waits for space.
 #[cfg(unix)]
-async fn listen(path: &Path) -> Option<tokio::net::UnixListener> {
+async fn listen(dir: &Path) -> Option<tokio::net::UnixListener> {
     use std::io::ErrorKind::{NotFound, QuotaExceeded, StorageFull};
     use std::os::unix::fs::PermissionsExt as _;
     let bind = || {
-        let _ = std::fs::remove_file(path); // usually there is none
+        let dir = Directory::new(dir).enter()?;
+        let path = dir.path().join(SOCKET);
+        let _ = std::fs::remove_file(&path); // usually there is none
         let listener = tokio::net::UnixListener::bind(path)?;
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
+        std::fs::set_permissions(dir.pin(SOCKET)?.path(), std::fs::Permissions::from_mode(0o600))?;
         Ok::<_, std::io::Error>(listener)
     };
     // The directory is missing if there was no space for it.
     let lacks_space = |error: &std::io::Error| matches!(error.kind(), StorageFull | QuotaExceeded | NotFound);
     let mut bound = bind();
     if let Err(error) = &bound {
+        let path = dir.join(SOCKET);
         let (path, until) = (path.display(), if lacks_space(error) { " until there is disk space" } else { "" });
         tracing::warn!(%path, %error, "no control socket{until}: `status`, `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
     }
@@ -181,11 +190,11 @@ async fn respond(
 }
 
 #[cfg(unix)]
-struct RemoveFile(std::path::PathBuf);
+struct RemoveSocket(std::path::PathBuf);
 
 #[cfg(unix)]
-impl Drop for RemoveFile {
+impl Drop for RemoveSocket {
     fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.0);
+        let _ = crate::state_files::remove(&self.0, SOCKET);
     }
 }

@@ -1,6 +1,7 @@
 //! The integrations that clients create with the integrations API. They are stored in the state folder, in the form of a
 //! configuration file, and in the shared state if there is one.
 
+mod file;
 pub(crate) mod sealed;
 mod shard;
 
@@ -16,14 +17,12 @@ use tidegate::config::{Config, ConfigErrors, PlannedIntegration, Registry};
 use tidegate::status::{IntegrationError, IntegrationStore, StoredIntegration};
 use tokio::sync::Notify;
 
+use self::file::IntegrationsFile;
 use self::shard::Origin;
 use crate::failure::Failure;
 use crate::run::configuration::ConfigFile;
-use crate::run::private_file;
+use crate::state_files::INTEGRATIONS as FILE;
 use crate::toml::format_value;
-use crate::user;
-
-const FILE: &str = "integrations.toml";
 
 /// The integrations in the state folder.
 pub(crate) struct Created {
@@ -34,12 +33,9 @@ pub(crate) struct Created {
 impl Created {
     /// Reads the file in the state folder `dir`.
     pub(crate) fn read(dir: Option<&Path>, registry: &Registry) -> Result<Self, Failure> {
-        let file = dir.map(|dir| dir.join(FILE)).unwrap_or_default();
-        // The rights also apply to the secrets that the file names.
-        let access = dir.map(user::access).transpose()?;
-        let text = access.as_ref().map(|access| read_file(&access.path)).transpose().map_err(Failure::Failed)?;
-        let text = text.unwrap_or_default();
-        Self::parse(&file, &text, registry).map_err(Failure::Config)
+        let path = dir.map(|dir| dir.join(FILE)).unwrap_or_default();
+        let file = dir.map(IntegrationsFile::read).transpose().map_err(Failure::Failed)?.unwrap_or_default();
+        file.as_owner(|| Self::parse(&path, &file.text, registry)).map_err(Failure::Failed)?.map_err(Failure::Config)
     }
 
     fn parse(file: &Path, text: &str, registry: &Registry) -> Result<Self, ConfigErrors> {
@@ -52,53 +48,45 @@ impl Created {
 
 /// Returns the integrations in the state folder `dir` that have no errors, and whether there are others. Reads no secrets.
 pub(crate) fn valid_integrations(dir: &Path, registry: &Registry) -> (Vec<PlannedIntegration>, bool) {
-    let file = dir.join(FILE);
-    let config = match read(&file) {
-        Ok(text) if text.is_empty() => return (Vec::new(), false),
-        Ok(text) => Config::parse(&file.display().to_string(), text).ok(),
+    let build = |text: &str| {
+        let config = Config::parse(&dir.join(FILE).display().to_string(), text).ok()?;
+        let (integrations, errors) = config.integrations(registry);
+        Some((integrations, errors.is_some()))
+    };
+    let valid = match IntegrationsFile::read(dir) {
+        Ok(file) if file.text.is_empty() => return (Vec::new(), false),
+        Ok(file) => file.as_owner(|| build(&file.text)).ok().flatten(),
         Err(_) => None,
     };
-    let Some(config) = config else { return (Vec::new(), true) };
-    let (integrations, errors) = config.integrations(registry);
-    (integrations, errors.is_some())
+    valid.unwrap_or((Vec::new(), true))
 }
 
 /// Returns the text of the file in the state folder `dir`.
 pub(crate) fn read_file(dir: &Path) -> Result<String, String> {
-    read(&dir.join(FILE))
+    IntegrationsFile::read(dir).map(|file| file.text)
 }
 
 /// Replaces the text of the file in the state folder `dir`.
 pub(crate) fn write_file(dir: &Path, text: &str) -> Result<(), String> {
-    let file = dir.join(FILE);
-    private_file::replace(&file, text.as_bytes()).map_err(|error| format!("cannot write {}: {error}", file.display()))
-}
-
-/// Returns the text of the file, which is empty if there is none.
-fn read(file: &Path) -> Result<String, String> {
-    match std::fs::read_to_string(file) {
-        Ok(text) => Ok(text),
-        // Also if this user cannot open the state folder, but checks the configuration.
-        Err(_) if !file.exists() => Ok(String::new()),
-        Err(error) => Err(format!("cannot read {}: {error}", file.display())),
-    }
+    let written = IntegrationsFile::read(dir).unwrap_or_default().replace(dir, text);
+    written.map_err(|error| format!("cannot write {}: {error}", dir.join(FILE).display()))
 }
 
 /// Replaces the text of the file. A failure after the rename is undone, or the next reload would apply a refused change.
 fn write_or_undo(
-    file: &Path,
+    dir: &Path,
     before: &str,
     text: &str,
-    mut replace: impl FnMut(&Path, &[u8]) -> std::io::Result<()>,
+    mut replace: impl FnMut(&str) -> std::io::Result<()>,
 ) -> Result<(), String> {
-    let Err(error) = replace(file, text.as_bytes()) else { return Ok(()) };
-    let is_changed = || read(file).is_ok_and(|found| found == text);
+    let Err(error) = replace(text) else { return Ok(()) };
+    let is_changed = || read_file(dir).is_ok_and(|found| found == text);
     if is_changed() {
         // This can also fail after the rename, so only the content shows the result.
-        let _ = replace(file, before.as_bytes());
+        let _ = replace(before);
     }
     let note = if is_changed() { "; the change could not be undone, and applies at the next reload" } else { "" };
-    Err(format!("cannot write {}: {error}{note}", file.display()))
+    Err(format!("cannot write {}: {error}{note}", dir.join(FILE).display()))
 }
 
 /// The keys and values of an `[[integration]]` table.
@@ -168,20 +156,21 @@ impl Integrations {
         let _writer = lock(&self.shared.writer);
         let origin = lock(&self.shared.origin).clone();
         origin.check()?;
-        let file = dir.join(FILE);
-        let before = read(&file).map_err(IntegrationError::Failed)?;
+        let (path, file) = (dir.join(FILE), IntegrationsFile::read(dir).map_err(IntegrationError::Failed)?);
+        let before = &file.text;
         let stored =
-            Config::parse(&file.display().to_string(), before.as_str()).and_then(|config| config.value("integration"));
+            Config::parse(&path.display().to_string(), before.as_str()).and_then(|config| config.value("integration"));
         let mut integrations =
             stored.map_err(|errors| IntegrationError::Failed(errors.to_string()))?.unwrap_or_default();
         change(&mut integrations);
         let text = render(&integrations);
         // A client may send the same settings again; a reload would restart the agent's components.
-        if text != before {
-            Created::parse(&file, &text, &self.shared.registry).map_err(|errors| invalid(&errors, &text))?;
+        if text != *before {
+            let parsed = file.as_owner(|| Created::parse(&path, &text, &self.shared.registry));
+            parsed.map_err(IntegrationError::Failed)?.map_err(|errors| invalid(&errors, &text))?;
             origin.save(&text)?;
-            if let Err(reason) = write_or_undo(&file, &before, &text, private_file::replace) {
-                origin.save(&before)?;
+            if let Err(reason) = write_or_undo(dir, before, &text, |text| file.replace(dir, text)) {
+                origin.save(before)?;
                 return Err(IntegrationError::Failed(reason));
             }
             *lock(&self.shared.created) = None;
@@ -276,16 +265,16 @@ mod tests {
             [(0, "old", "disk error"), (2, "old", "disk error"), (1, "new", "next reload")]
         {
             std::fs::write(&file, "old").expect("written");
-            let replace = |file: &Path, text: &[u8]| {
+            let replace = |text: &str| {
                 if renames > 0 {
                     renames -= 1;
-                    private_file::replace(file, text)?;
+                    std::fs::write(&file, text)?;
                 }
                 Err(std::io::Error::other("disk error"))
             };
-            let error = write_or_undo(&file, "old", "new", replace).expect_err("a failure");
+            let error = write_or_undo(folder.path(), "old", "new", replace).expect_err("a failure");
             assert!(error.ends_with(ending), "{error}");
-            assert_eq!(read(&file).as_deref(), Ok(expected));
+            assert_eq!(read_file(folder.path()).as_deref(), Ok(expected));
         }
     }
 }

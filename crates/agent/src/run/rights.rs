@@ -7,32 +7,35 @@ use std::path::Path;
 use tidegate::detect::internal::shell_word;
 use tidegate::sinks::console::escape;
 
-use crate::failure::Failure;
 use crate::run::configuration::Configuration;
+use crate::run::control;
 use crate::service;
-use crate::user::Owner;
+use crate::user::{self, User};
 
 impl Configuration {
     /// Returns a warning for each file that root can read, but the service cannot. It is empty for another configuration.
-    pub(crate) fn unreadable_for_service(&self) -> Result<String, Failure> {
-        let Some((file, user)) = self.file.as_ref().zip(self.service_user()) else { return Ok(String::new()) };
-        let _rights = user.borrow_rights()?;
-        let denied = std::iter::once(&*file.path).chain(self.plan.files()).filter(|path| is_denied(path));
-        Ok(denied.map(|path| warning(path, user.name())).collect())
+    pub(crate) async fn unreadable_for_service(&self) -> String {
+        let Some((file, user)) = self.file.as_ref().zip(self.service_user().await) else { return String::new() };
+        let files: Vec<&Path> = std::iter::once(&*file.path).chain(self.plan.files()).collect();
+        let denied = || files.iter().filter(|path| is_denied(path)).map(|path| warning(path, user.name())).collect();
+        // In a container, root may be unable to change its user.
+        user.run(denied).unwrap_or_default()
     }
 
-    /// Returns the user of the service, if root has read the service's file.
-    pub(crate) fn service_user(&self) -> Option<Owner> {
-        let is_of_service = self.file.as_ref().is_some_and(|file| service::is_file(&file.path));
-        is_of_service.then(|| Owner::of_service(self.plan.storage().dir()))?
-    }
-
-    /// Makes root the owner of the state directory, if integrations come from there. That user may have written them, so
-    /// they must not send the files of root.
-    pub(crate) fn prepare_to_send(&self) -> Result<(), Failure> {
-        let has_created = self.file.as_ref().is_some_and(|file| !file.created.integrations.is_empty());
-        let owner = self.plan.storage().dir().filter(|_| has_created).and_then(Owner::of);
-        owner.map(|owner| owner.switch()).transpose().map(drop)
+    /// Returns the user of the service, if root has read the service's file, and the service is not root.
+    pub(crate) async fn service_user(&self) -> Option<User> {
+        if !service::is_file(&self.file.as_ref()?.path) {
+            return None;
+        }
+        if let Some(dir) = self.plan.storage().dir().filter(|dir| dir.exists()) {
+            // A drop-in file can set another user.
+            if let Some(id) = control::user_of_agent(dir).await {
+                return User::with_id(id);
+            }
+            user::of_state(dir)?;
+        }
+        // The owner of the directory can be a person who has copied it. systemd corrects that at the start.
+        User::named(service::USER)
     }
 }
 

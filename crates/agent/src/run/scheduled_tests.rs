@@ -16,7 +16,7 @@ use tidegate::router::{Integration, send_test};
 use tidegate::store::{Change, Space, StateStore, StoreError};
 
 use crate::program::command;
-use crate::run::private_file;
+use crate::state_files;
 
 /// The file in the state folder with the results of the last tests.
 const FILE: &str = "last-tests.json";
@@ -46,7 +46,7 @@ pub(crate) fn schedule(plan: &Plan) -> Schedule {
 
 #[derive(Default)]
 struct Shared {
-    file: Option<PathBuf>,
+    dir: Option<PathBuf>,
     /// The state of the shard, while this agent is active.
     shard: Option<Arc<dyn StateStore>>,
     schedule: Schedule,
@@ -78,10 +78,10 @@ impl LastTest {
 impl ScheduledTests {
     /// Creates a schedule, with the last results from the state folder.
     pub(crate) fn new(dir: Option<&Path>, schedule: Schedule) -> Self {
-        let file = dir.map(|dir| dir.join(FILE));
-        let text = file.as_ref().and_then(|file| std::fs::read(file).ok()).unwrap_or_default();
-        let last = serde_json::from_slice(&text).unwrap_or_default();
-        let tests = Self { shared: Arc::new(Mutex::new(Shared { file, shard: None, schedule: Vec::new(), last })) };
+        let text = dir.and_then(|dir| state_files::read(dir, FILE).ok()).unwrap_or_default();
+        let dir = dir.map(Path::to_path_buf);
+        let last = serde_json::from_str(&text).unwrap_or_default();
+        let tests = Self { shared: Arc::new(Mutex::new(Shared { dir, shard: None, schedule: Vec::new(), last })) };
         tests.replace(schedule);
         tests
     }
@@ -180,11 +180,11 @@ impl Shared {
 
     /// Saves the last tests. Without the file, all intervals start again after a restart.
     fn save(&self) {
-        let Some(file) = &self.file else { return };
+        let Some(dir) = &self.dir else { return };
         let saved =
-            serde_json::to_vec(&self.last).map_err(Into::into).and_then(|text| private_file::replace(file, &text));
+            serde_json::to_vec(&self.last).map_err(Into::into).and_then(|text| state_files::replace(dir, FILE, &text));
         if let Err(error) = saved {
-            tracing::warn!(%error, file = %file.display(), "cannot save the time of the last test message");
+            tracing::warn!(%error, file = %dir.join(FILE).display(), "cannot save the time of the last test message");
         }
     }
 }

@@ -8,13 +8,14 @@ use tidegate::config::Storage;
 use tidegate::postgres::check_not_moved;
 use tidegate::router::{RouterBuilder, StateDir};
 use tidegate::sinks::console::escape;
+use tidegate::store::disk::Directory;
 use tidegate::store::{MemoryLog, MemoryState, Space, StoreErrorKind};
 use tokio::time::Instant;
 
 use crate::failure::Failure;
 use crate::program::command;
 use crate::run::shard::{self, Member, Term};
-use crate::run::state::{self, failure};
+use crate::run::state::{self, Opened, failure};
 
 /// The maximum size of logs and metrics in memory.
 const MEMORY_BYTES: usize = 64 * 1024 * 1024;
@@ -37,8 +38,11 @@ impl Stores {
             Some(dir) => {
                 let deadline = Instant::now() + LOCK_WAIT;
                 loop {
-                    match state::open(dir, storage).await {
-                        Ok(state) => return Ok(Self::Disk(dir.to_owned(), state)),
+                    match state::open(&Directory::new(dir), storage.bulk_bytes()).await {
+                        // Pages matter more than logs, so an agent starts on a full disk, and can take over a shard.
+                        Ok(Opened::WithSpace(state) | Opened::Full(state, _)) => {
+                            return Ok(Self::Disk(dir.to_owned(), state));
+                        }
                         Err(error) if error.kind() == StoreErrorKind::InUse && Instant::now() < deadline => {
                             tokio::time::sleep(Duration::from_millis(100)).await;
                         }

@@ -8,12 +8,14 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use super::error::Replaced;
 use super::error::io_error;
 use super::lock::{self, LockId};
-use super::{DirLock, File, Files, private};
+use super::{DirLock, Directory, File, Files, private};
 use crate::{StoreError, StoreErrorKind};
 
 /// A folder in the local file system. On Unix, only the user of the process can read its files.
 #[derive(Debug, Clone)]
 pub struct Folder {
+    directory: Directory,
+    /// The path of `directory`, for the check after each write.
     path: PathBuf,
     lock: Arc<Mutex<LastLock>>,
 }
@@ -34,14 +36,15 @@ impl Folder {
     /// # Errors
     /// When the folder cannot be created.
     pub fn at(path: impl Into<PathBuf>) -> io::Result<Self> {
-        let path = path.into();
-        create(&path, private::create_folder)?;
-        Ok(Self::created_by_lock(path))
+        let directory = Directory::new(path);
+        create_directory(&directory)?;
+        Ok(Self::created_by_lock(directory))
     }
 
     /// Like [`at`](Self::at), but [`lock`](Files::lock) creates the folder. On a full disk, it is empty until that is possible.
-    pub(super) fn created_by_lock(path: PathBuf) -> Self {
-        Self { path, lock: Arc::new(Mutex::new(LastLock::Acquired(None))) }
+    #[doc(hidden)]
+    pub fn created_by_lock(directory: Directory) -> Self {
+        Self { path: directory.path(), directory, lock: Arc::new(Mutex::new(LastLock::Acquired(None))) }
     }
 
     fn last_lock(&self) -> MutexGuard<'_, LastLock> {
@@ -54,9 +57,9 @@ impl Folder {
 
     /// Creates the folder if it is missing, and locks it.
     fn acquire(&self) -> Result<DirLock, StoreError> {
-        let created = create(&self.path, private::create_folder);
+        let created = create_directory(&self.directory);
         created.map_err(|error| io_error(format!("creating the folder {}", self.path.display()), error))?;
-        DirLock::acquire(&self.path)
+        DirLock::acquire_in(&self.directory)
     }
 
     /// Acquires a postponed lock. Returns the id of the lock.
@@ -76,6 +79,12 @@ impl Folder {
     }
 }
 
+fn create_directory(directory: &Directory) -> io::Result<()> {
+    let Some((parent, name)) = directory.split() else { return create(&directory.path(), private::create_folder) };
+    create_directory(&parent)?;
+    create(&parent.enter()?.path().join(name), private::create_folder)
+}
+
 /// Creates a folder with `create_last`, and before that its parents. Syncs each parent.
 fn create(path: &Path, create_last: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
@@ -93,7 +102,7 @@ impl Files for Folder {
         if self.is_postponed() && !self.path.exists() {
             return Ok(names);
         }
-        for entry in fs::read_dir(&self.path)? {
+        for entry in fs::read_dir(self.directory.enter()?.path())? {
             // Names that are not UTF-8 are not ours.
             names.extend(entry?.file_name().into_string());
         }
@@ -104,24 +113,27 @@ impl Files for Folder {
         if create || !self.is_postponed() {
             self.verify()?;
         }
-        let path = self.path.join(name);
-        let file = private::open(OpenOptions::new().read(true).write(true).create(create).truncate(create), &path)?;
+        let file = private::open(OpenOptions::new().read(true).write(true).create(create), &self.directory, name)?;
+        if create {
+            file.set_len(0)?;
+        }
         Ok(Box::new(LocalFile { file }))
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.verify()?;
-        fs::rename(self.path.join(from), self.path.join(to))
+        let directory = self.directory.enter()?;
+        fs::rename(directory.path().join(from), directory.path().join(to))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
         self.verify()?;
-        fs::remove_file(self.path.join(name))
+        fs::remove_file(self.directory.enter()?.path().join(name))
     }
 
     fn sync(&self) -> io::Result<()> {
         self.complete_lock()?;
-        sync_folder(&self.path)
+        sync_folder(self.directory.enter()?.path())
     }
 
     fn lock(&self) -> Result<Box<dyn Debug + Send + Sync>, StoreError> {

@@ -3,7 +3,7 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
 use super::error::{Replaced, io_error};
-use super::private;
+use super::{Directory, private};
 use crate::{StoreError, StoreErrorKind};
 
 /// The name of the lock file.
@@ -27,11 +27,15 @@ impl DirLock {
     /// # Errors
     /// [`StoreErrorKind::InUse`] when the folder is locked; the message names the process. Others when locking fails.
     pub fn acquire(dir: impl AsRef<Path>) -> Result<Self, StoreError> {
-        let dir = dir.as_ref();
+        Self::acquire_in(&Directory::new(dir.as_ref()))
+    }
+
+    pub(super) fn acquire_in(directory: &Directory) -> Result<Self, StoreError> {
+        let dir = &directory.path();
         let failed = |error| io_error(format!("locking {}", dir.display()), error);
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
-        let mut file = private::open(&mut options, &dir.join(NAME)).map_err(failed)?;
+        let mut file = private::open(&mut options, directory, NAME).map_err(failed)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(in_use(dir, file)),

@@ -15,7 +15,7 @@ use super::reader::Reader;
 use super::recover::{Opened, Recovered, recover};
 use super::view::Lookup;
 use super::writer::Writer;
-use super::{Files, Folder};
+use super::{Directory, Files, Folder};
 use crate::{Append, BatchChunk, Chunk, EventBatch, EventLog, Mark, Position, StoreError, StoreErrorKind};
 
 /// An [`EventLog`] in a folder. The [module](crate::disk) describes how it works.
@@ -38,7 +38,7 @@ impl DiskLog {
     /// be read; [`StoreErrorKind::Invalid`] when the log has an unsupported format; others when the folder cannot be
     /// read or written. A full disk is no error.
     pub fn open(dir: impl AsRef<Path>, options: DiskLogOptions) -> Result<Self, StoreError> {
-        Self::open_in(Arc::new(Folder::created_by_lock(dir.as_ref().to_owned())), options)
+        Self::open_in(Arc::new(Folder::created_by_lock(Directory::new(dir.as_ref()))), options)
     }
 
     /// Like [`open`](Self::open), for other [`Files`].

@@ -5,13 +5,16 @@ use std::fs::{DirBuilder, File, OpenOptions};
 use std::io;
 use std::path::Path;
 
+use super::Directory;
+
 /// Opens a file. Corrects the mode of an existing one, which an earlier version may have created.
-pub(super) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
+pub(super) fn open(options: &mut OpenOptions, directory: &Directory, name: &str) -> io::Result<File> {
+    let directory = directory.enter()?;
     #[cfg(unix)]
     {
         use std::fs::Permissions;
         use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
-        let file = options.mode(0o600).open(path)?;
+        let file = directory.open(name, options.mode(0o600))?;
         if file.metadata()?.permissions().mode() & 0o077 != 0 {
             // This fails for files of other users, which stay as they are.
             let _ = file.set_permissions(Permissions::from_mode(0o600));
@@ -19,7 +22,7 @@ pub(super) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
         Ok(file)
     }
     #[cfg(not(unix))]
-    options.open(path)
+    directory.open(name, options)
 }
 
 /// Creates a folder.

@@ -10,16 +10,19 @@ use tidegate::config::Plan;
 use tidegate::detect::IssueDetails;
 use tidegate::event::{Guide, IssueKey, Resource, Severity};
 use tidegate::router::{
-    Handle, Integration, MONITORING_DOWN, MuteWindow, Router, RouterBuilder, RouterError, Snapshot, StateDir,
+    Handle, Integration, MONITORING_DOWN, MuteWindow, Router, RouterBuilder, RouterError, Snapshot,
 };
 use tidegate::sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate::sinks::console::escape;
+use tidegate::store::disk::Directory;
+use tidegate::store::{Change, MemoryLog, MemoryState, Space, StateStore, StoreError};
 use tokio::time::sleep;
 
 use super::Member;
 use super::machine::DOWN_LEASES;
 use crate::failure::chain;
 use crate::program::command;
+use crate::run::state::{self, Opened};
 
 /// The router's folder in the state folder. It exists until the end of the issue is delivered.
 const FOLDER: &str = "outage";
@@ -54,25 +57,30 @@ impl Recipients {
 /// Opens and closes the issue, also one from before the start. It does not return.
 pub(super) async fn report(member: Arc<Member>) {
     let folder = member.dir.join(FOLDER);
+    let remove = || std::fs::remove_dir_all(Directory::new(&member.dir).enter()?.path().join(FOLDER));
     let mut is_down = member.is_down.subscribe();
+    let mut memory = None;
     loop {
-        if !folder.exists() {
+        if memory.is_none() && !folder.exists() {
             // The sender lives as long as `member`.
             let _ = is_down.wait_for(|is_down| *is_down == Some(true)).await;
         }
-        match run_router(&member, &folder).await {
-            Ok(true) => match std::fs::remove_dir_all(&folder) {
-                Err(error) if folder.exists() => {
+        match run_router(&member, &mut memory).await {
+            Ok(true) => {
+                memory = None;
+                if let Err(error) = remove()
+                    && folder.exists()
+                {
                     tracing::warn!(%error, folder = %folder.display(), "cannot delete the state of `{MONITORING_DOWN}`");
                     let _ = is_down.wait_for(|is_down| *is_down == Some(true)).await;
                 }
-                _ => {}
-            },
+            }
             Ok(false) => {}
             Err(error) => {
                 tracing::error!(error = chain(&error), "cannot send `{MONITORING_DOWN}`; retrying");
                 // A state that cannot be loaded must not block the alert.
-                let _ = std::fs::remove_dir_all(&folder);
+                memory = None;
+                let _ = remove();
                 sleep(member.times.lease).await;
             }
         }
@@ -80,19 +88,14 @@ pub(super) async fn report(member: Arc<Member>) {
 }
 
 /// Runs a router until the configuration changes or the outage has ended. Returns whether that end is delivered.
-async fn run_router(member: &Member, folder: &Path) -> Result<bool, RouterError> {
+///
+/// `memory` has the state if the folder cannot be used. The next router of this outage continues with it.
+async fn run_router(member: &Member, memory: &mut Option<Arc<MemoryState>>) -> Result<bool, RouterError> {
     let mut recipients = member.recipients.subscribe();
     // An agent that starts during the outage has only the address of the database.
     let name = member.unique_name(&member.database_address());
     let router = recipients.borrow_and_update().clone().into_router().with_unique_name(name);
-    let router = match StateDir::open(folder, BULK_BYTES).await {
-        Ok(state) => state.attach(router),
-        Err(error) => {
-            tracing::warn!(error = chain(&error), "the state of `{MONITORING_DOWN}` is kept in memory");
-            router
-        }
-    };
-    let router = router.build()?;
+    let router = with_state(router, &Directory::new(&member.dir).join(FOLDER), memory).await.build()?;
     let handle = router.handle();
     let control = async {
         let has_ended = tokio::select! {
@@ -107,6 +110,30 @@ async fn run_router(member: &Member, folder: &Path) -> Result<bool, RouterError>
     };
     let (leftover, has_ended) = tokio::join!(Box::pin(router.run()), control);
     Ok(leftover?.integrations.is_empty() && has_ended)
+}
+
+/// Gives the router the state in `folder`, or else one in memory. With a store that cannot save, it would never send the close.
+async fn with_state(router: RouterBuilder, folder: &Directory, memory: &mut Option<Arc<MemoryState>>) -> RouterBuilder {
+    if memory.is_none() {
+        let (state, error) = match state::open(folder, BULK_BYTES).await {
+            Ok(Opened::WithSpace(state)) => return state.attach(router),
+            // It can have the open issue of an earlier start.
+            Ok(Opened::Full(state, error)) => (copy(state.state()).await.unwrap_or_default(), error),
+            Err(error) => (MemoryState::new(), error),
+        };
+        tracing::warn!(error = chain(&error), "the state of `{MONITORING_DOWN}` is kept in memory");
+        *memory = Some(Arc::new(state));
+    }
+    router.with_storage(MemoryLog::new(), memory.clone().unwrap_or_default())
+}
+
+async fn copy(state: &dyn StateStore) -> Result<MemoryState, StoreError> {
+    let memory = MemoryState::new();
+    for space in Space::ALL {
+        let records = state.load(space, "").await?.into_iter();
+        memory.save(&records.map(|(key, value)| Change::put(space, key, value)).collect::<Vec<_>>()).await?;
+    }
+    Ok(memory)
 }
 
 /// Keeps the issue up to date. Returns when it is closed and delivered.

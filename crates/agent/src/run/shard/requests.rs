@@ -17,7 +17,7 @@ use crate::failure::{Failure, chain};
 use crate::program::command;
 use crate::run::control::Response;
 use crate::run::requests::{Request, Tools};
-use crate::run::state::DATABASE;
+use crate::state_files::DATABASE;
 
 /// The time limit for the response of a peer to a probe.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);

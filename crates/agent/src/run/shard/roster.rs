@@ -13,7 +13,7 @@ use tidegate::store::{StoreError, StoreErrorKind};
 
 use crate::failure::{Failure, chain};
 use crate::program::command;
-use crate::run::private_file;
+use crate::state_files;
 
 /// The file with the addresses. It also marks the folder as that of a shard.
 const FILE: &str = "peers.json";
@@ -23,15 +23,14 @@ const MAX_PEERS: usize = 32;
 /// The addresses of the other agents.
 #[derive(Clone)]
 pub(super) struct Roster {
-    file: PathBuf,
+    dir: PathBuf,
     addresses: Vec<String>,
 }
 
 impl Roster {
     pub(super) fn read(dir: &Path) -> Self {
-        let file = dir.join(FILE);
-        let addresses = serde_json::from_slice(&std::fs::read(&file).unwrap_or_default()).unwrap_or_default();
-        Self { file, addresses }
+        let addresses = serde_json::from_str(&state_files::read(dir, FILE).unwrap_or_default()).unwrap_or_default();
+        Self { dir: dir.to_owned(), addresses }
     }
 
     pub(super) fn addresses(&self) -> Vec<String> {
@@ -55,8 +54,8 @@ impl Roster {
 
     pub(super) fn save(&self) {
         let text = serde_json::to_vec(&self.addresses).map_err(Into::into);
-        if let Err(error) = text.and_then(|text| private_file::replace(&self.file, &text)) {
-            tracing::warn!(%error, file = %self.file.display(), "cannot save the addresses of the other agents");
+        if let Err(error) = text.and_then(|text| state_files::replace(&self.dir, FILE, &text)) {
+            tracing::warn!(%error, file = %self.dir.join(FILE).display(), "cannot save the addresses of the other agents");
         }
     }
 }
@@ -68,7 +67,7 @@ pub(crate) fn is_shard_folder(dir: &Path) -> bool {
 
 /// Makes the state folder that of a single agent.
 pub(crate) fn forget_folder(dir: &Path) {
-    let _ = std::fs::remove_file(dir.join(FILE)); // usually there is none
+    let _ = state_files::remove(dir, FILE); // usually there is none
 }
 
 /// Returns the client for the other agents.

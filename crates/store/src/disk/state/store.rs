@@ -13,7 +13,7 @@ use super::file::StateFile;
 use super::format::{CURRENT, Format};
 use super::queue::{Load, Queue, Request, Save, stopped};
 use crate::disk::error::io_error;
-use crate::disk::{Files, Folder};
+use crate::disk::{Directory, Files, Folder};
 use crate::{Change, Space, StateStore, StoreError};
 
 /// A [`StateStore`] in a folder: the file `state.redb` of [redb](https://docs.rs/redb), and `state.log` with the latest
@@ -72,7 +72,7 @@ impl DiskState {
     /// [`StoreErrorKind::Invalid`](crate::StoreErrorKind::Invalid) when a newer version or another program has written
     /// the file. Others when the folder cannot be read or written. A full disk is no error.
     pub fn open(dir: impl AsRef<Path>) -> Result<Self, StoreError> {
-        Self::open_in(Arc::new(Folder::created_by_lock(dir.as_ref().to_owned())))
+        Self::open_in(Arc::new(Folder::created_by_lock(Directory::new(dir.as_ref()))))
     }
 
     /// Like [`open`](Self::open), for other [`Files`].
