@@ -1,6 +1,6 @@
 //! Lets root take the rights of another user.
 //!
-//! Root becomes the owner of a state directory, because the agent could not open the files that root creates there. Safety does
+//! Root switches to the user who owns a state directory, because the agent could not open the files that root creates there. Safety does
 //! not depend on that: a process that stays root follows no links there.
 
 #[cfg_attr(target_os = "linux", path = "user/linux.rs")]

@@ -24,6 +24,8 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod address;
+#[doc(hidden)]
+pub mod author;
 mod clock;
 pub mod error;
 mod manual_clock;

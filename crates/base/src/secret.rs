@@ -1,4 +1,3 @@
-use std::cell::Cell;
 use std::fmt;
 use std::fs::File;
 use std::io::Read;
@@ -8,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
 
+use crate::author::Author;
 use crate::renewal::{InUse, LastGood};
 
 /// The maximum size of a secret in a file: 64 KiB, far more than any token, key or certificate needs.
@@ -46,10 +46,6 @@ impl PartialEq for Fixed {
 
 impl Eq for Fixed {}
 
-thread_local! {
-    static IS_OF_OTHER_USER: Cell<bool> = const { Cell::new(false) };
-}
-
 struct SecretFile {
     path: PathBuf,
     last_good: OnceLock<LastGood<Arc<Zeroizing<String>>>>,
@@ -72,11 +68,7 @@ impl Secret {
     /// Creates a secret that is stored in an environment variable. What a file may have around it is ignored here too.
     pub fn from_env(name: impl Into<Arc<str>>) -> Self {
         let secret = Self { origin: Origin::Env(name.into()) };
-        if IS_OF_OTHER_USER.get() {
-            let reason = std::io::Error::other("the variables of root are not available to a file of another user");
-            return secret.fixed(Err(secret.error(SecretErrorKind::Unreadable, Some(Arc::new(reason)))));
-        }
-        secret
+        if Author::current() == Author::Process { secret } else { secret.refused() }
     }
 
     /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so are the
@@ -86,9 +78,15 @@ impl Secret {
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
         static FILES: InUse<SecretFile> = InUse::empty();
         let path = path.into();
-        if IS_OF_OTHER_USER.get() {
+        if Author::current() != Author::Process {
             let secret = Self { origin: Origin::File(Arc::new(SecretFile { path, last_good: OnceLock::new() })) };
-            return secret.fixed(secret.reveal().map(|Revealed(text)| text));
+            // A later use would read the file with the rights of the process.
+            let has_rights = Author::current() == Author::UserOfThread;
+            return if has_rights {
+                secret.fixed(secret.reveal().map(|Revealed(text)| text))
+            } else {
+                secret.refused()
+            };
         }
         let new = || FILES.add(&path, SecretFile { path: path.clone(), last_good: OnceLock::new() });
         let secret = Self { origin: Origin::File(FILES.find(&path).unwrap_or_else(new)) };
@@ -97,13 +95,9 @@ impl Secret {
         secret
     }
 
-    /// Declares that the calling thread has the rights of another user than the process.
-    ///
-    /// Its new secrets read their file only once, because a later use would read it with the rights of the process. They read no
-    /// environment variables.
-    #[doc(hidden)]
-    pub fn limit_to_user_of_thread() {
-        IS_OF_OTHER_USER.set(true);
+    fn refused(&self) -> Self {
+        let reason = std::io::Error::other(Author::REFUSAL);
+        self.fixed(Err(self.error(SecretErrorKind::Unreadable, Some(Arc::new(reason)))))
     }
 
     fn fixed(&self, text: Result<Arc<Zeroizing<String>>, SecretError>) -> Self {

@@ -32,6 +32,7 @@ use std::time::Duration;
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
 
 use crate::Secret;
+use crate::author::Author;
 use crate::units::{parse_duration, parse_size};
 
 /// Names of the newtypes below. A deserializer may treat them specially, as `tidegate-config` does to resolve paths.
@@ -237,7 +238,7 @@ pub fn without_paths<T>(read: impl FnOnce() -> T) -> T {
 
 impl<'de> Deserialize<'de> for PathConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        if REFUSES_PATHS.get() {
+        if REFUSES_PATHS.get() || Author::current() == Author::Stranger {
             return Err(D::Error::custom("a path is not allowed; remove the key"));
         }
         let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };

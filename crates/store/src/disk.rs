@@ -38,7 +38,7 @@
 //! A log opens on a full disk too. Its events can be read, and appends fail until there is space.
 //!
 //! # Root
-//! If another user can write the folder, a process of root follows no link there, and opens no file that has a second name.
+//! If another user can write the directory, a process of root follows no link there, and opens no file that has a second name.
 //!
 //! # Damage
 //! Damage is reported with file and offset: by [`DiskLog::open`] in the last segment, by

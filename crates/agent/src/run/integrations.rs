@@ -35,7 +35,7 @@ impl Created {
     pub(crate) fn read(dir: Option<&Path>, registry: &Registry) -> Result<Self, Failure> {
         let path = dir.map(|dir| dir.join(FILE)).unwrap_or_default();
         let file = dir.map(IntegrationsFile::read).transpose().map_err(Failure::Failed)?.unwrap_or_default();
-        file.as_owner(|| Self::parse(&path, &file.text, registry)).map_err(Failure::Failed)?.map_err(Failure::Config)
+        file.as_owner(|| Self::parse(&path, &file.text, registry)).map_err(Failure::Config)
     }
 
     fn parse(file: &Path, text: &str, registry: &Registry) -> Result<Self, ConfigErrors> {
@@ -55,7 +55,7 @@ pub(crate) fn valid_integrations(dir: &Path, registry: &Registry) -> (Vec<Planne
     };
     let valid = match IntegrationsFile::read(dir) {
         Ok(file) if file.text.is_empty() => return (Vec::new(), false),
-        Ok(file) => file.as_owner(|| build(&file.text)).ok().flatten(),
+        Ok(file) => file.as_owner(|| build(&file.text)),
         Err(_) => None,
     };
     valid.unwrap_or((Vec::new(), true))
@@ -167,7 +167,7 @@ impl Integrations {
         // A client may send the same settings again; a reload would restart the agent's components.
         if text != *before {
             let parsed = file.as_owner(|| Created::parse(&path, &text, &self.shared.registry));
-            parsed.map_err(IntegrationError::Failed)?.map_err(|errors| invalid(&errors, &text))?;
+            parsed.map_err(|errors| invalid(&errors, &text))?;
             origin.save(&text)?;
             if let Err(reason) = write_or_undo(dir, before, &text, |text| file.replace(dir, text)) {
                 origin.save(before)?;

@@ -39,7 +39,7 @@ impl Stores {
                 let deadline = Instant::now() + LOCK_WAIT;
                 loop {
                     match state::open(&Directory::new(dir), storage.bulk_bytes()).await {
-                        // Pages matter more than logs, so an agent starts on a full disk, and can take over a shard.
+                        // An agent can send alerts without its logs, so it starts on a full disk, and can take over a shard.
                         Ok(Opened::WithSpace(state) | Opened::Full(state, _)) => {
                             return Ok(Self::Disk(dir.to_owned(), state));
                         }

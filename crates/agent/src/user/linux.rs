@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use nix::unistd::{self, Gid, Uid, getegid, getgrouplist, getgroups, setegid, seteuid, setgid, setgroups, setuid};
 use rustix::thread;
-use tidegate::base::Secret;
 
 static HAS_LEFT_ROOT: AtomicBool = AtomicBool::new(false);
 
@@ -61,7 +60,7 @@ impl User {
     }
 
     /// Makes the user the owner of a file.
-    pub(crate) fn take(&self, file: &File) -> io::Result<()> {
+    pub(crate) fn chown(&self, file: &File) -> io::Result<()> {
         fchown(file, Some(self.id.as_raw()), Some(self.group.as_raw()))
     }
 
@@ -85,7 +84,6 @@ impl User {
                 .and_then(|()| thread::set_thread_res_gid(group, group, group))
                 .and_then(|()| thread::set_thread_res_uid(id, id, id))
                 .map_err(|error| self.failure(error))?;
-            Secret::limit_to_user_of_thread();
             let _runtime = runtime.as_ref().map(tokio::runtime::Handle::enter);
             Ok(work())
         };

@@ -32,7 +32,7 @@ impl User {
         match *self {}
     }
 
-    pub(crate) fn take(&self, _: &File) -> io::Result<()> {
+    pub(crate) fn chown(&self, _: &File) -> io::Result<()> {
         match *self {}
     }
 

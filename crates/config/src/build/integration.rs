@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::json;
+use tidegate_base::author::Author;
 use tidegate_event::{EventKind, LogLevel, Severity};
 use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
@@ -101,6 +102,8 @@ impl Builder<'_> {
         }
         if self.report.document.is_untrusted {
             tenant::check_machine_keys(&section, &entry.metadata);
+        } else if Author::current() != Author::Process && uses_machine_identity(&section, &entry.metadata) {
+            section.refuse_at("sink", format_args!("cannot use the machine's credentials: {}", Author::REFUSAL));
         }
         unreadable::skip_ca_file(&mut section);
         self.report.secrets.borrow_mut().clear();
@@ -270,4 +273,8 @@ fn accepted_kinds(section: &Section<'_>, selected: Option<&[(EventKind, &Span)]>
         section.report.record(Problem::new(ConfigErrorKind::Contradiction, span, message));
     }
     selected.iter().map(|(kind, _)| *kind).collect()
+}
+
+fn uses_machine_identity(section: &Section<'_>, sink: &tidegate_sink::Metadata) -> bool {
+    sink.machine_keys.iter().any(|key| section.has(key)) || sink.machine_defaults.iter().any(|key| !section.has(key))
 }

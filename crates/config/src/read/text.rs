@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::env::VarError;
 
+use tidegate_base::author::Author;
+
 use super::{ReadError, Reader};
 use crate::ConfigErrorKind;
 use crate::report::Problem;
@@ -31,6 +33,10 @@ fn variable(node: &Node) -> Option<&Node> {
 fn read_variable(name: &str) -> Result<String, ReadError> {
     if !is_variable(name) {
         return Err(ReadError::new(ConfigErrorKind::InvalidValue, INVALID_NAME));
+    }
+    if Author::current() != Author::Process {
+        let message = format!("cannot read the environment variable {name}: {}", Author::REFUSAL);
+        return Err(ReadError::new(ConfigErrorKind::InvalidValue, message));
     }
     let problem = match std::env::var(name) {
         Ok(text) if !text.trim().is_empty() => return Ok(text.trim().to_owned()),

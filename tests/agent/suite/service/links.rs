@@ -183,7 +183,10 @@ async fn agent_that_is_not_root_follows_links() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn agent_of_root_reads_no_secret_of_root_for_the_integration_of_a_user() {
-    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
+    // The load or the disks of the test machine would send further messages.
+    let others =
+        ["core-load", "disk-usage", "disk-full-soon"].map(|kind| format!("[detector.{kind}]\nenabled = false\n"));
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{}{CONSOLE}", others.concat())) else { return };
     let slack = Slack::start().await;
     let create = |secret: &str| {
         let chat = slack.integration("chat", "").replace(&format!("\"{TOKEN}\""), secret);
@@ -199,6 +202,14 @@ async fn agent_of_root_reads_no_secret_of_root_for_the_integration_of_a_user() {
     for (secret, error) in [("{ file = '/etc/token' }", "denied"), ("{ env = 'TOKEN' }", "variable TOKEN")] {
         create(secret);
         assert_contains(&Ended::of(&mut service()).stderr, &[error]);
+    }
+
+    let webhook = "sink = 'webhook'\nurl = 'http://127.0.0.1:1'\nusername = { env = 'TOKEN' }\npassword = 'x'";
+    let aws = "sink = 'cloudwatch-logs'\nregion = 'eu-west-1'\ngroup = 'a'\nendpoint = 'http://127.0.0.1:1'";
+    for keys in [webhook, aws] {
+        machine.write("lib/tidegate/integrations.toml", &format!("[[integration]]\nname = 'own'\n{keys}\n"), 0o600);
+        machine.give("lib/tidegate/integrations.toml", SERVICE, 0o600);
+        assert_contains(&Ended::of(&mut service()).stderr, &["a file of another user cannot use root's"]);
     }
 
     // The user replaces a readable secret after the start.

@@ -1,9 +1,10 @@
 //! The file `integrations.toml`. It names files with secrets, so root uses it only with the rights of its owner.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
+use tidegate::base::author::Author;
 use tidegate::store::disk::Directory;
 
 use crate::state_files::{self, INTEGRATIONS};
@@ -35,33 +36,48 @@ impl IntegrationsFile {
     }
 
     /// Runs `work`, which builds the integrations of the file, with the rights of the owner.
-    pub(super) fn as_owner<T: Send>(&self, work: impl FnOnce() -> T + Send) -> Result<T, String> {
-        match &self.owner {
-            Some(owner) => owner.run(work).map_err(|error| format!("cannot use {INTEGRATIONS}: {error}")),
-            None => Ok(work()),
-        }
+    pub(super) fn as_owner<T: Send>(&self, work: impl Fn() -> T + Sync) -> T {
+        let Some(owner) = &self.owner else { return work() };
+        // In a container, root may be unable to change its user.
+        owner.run(|| Author::UserOfThread.read(&work)).unwrap_or_else(|_| Author::Stranger.read(&work))
+    }
+
+    /// Like [`as_owner`](Self::as_owner), for a text from the shard. A file of the directory's owner may have been its source.
+    pub(super) fn as_copy<T: Send>(&self, dir: &Path, work: impl Fn() -> T + Sync) -> T {
+        let is_of_user = dir.metadata().is_ok_and(|found| User::owner(&found).is_some());
+        if is_of_user && self.owner.is_none() { Author::Stranger.read(work) } else { self.as_owner(work) }
     }
 
     /// Replaces the file. It keeps its owner, whose integrations would otherwise get the rights of root.
     pub(super) fn replace(&self, dir: &Path, text: &str) -> io::Result<()> {
         state_files::replace_with(dir, INTEGRATIONS, |file| {
-            self.owner.iter().try_for_each(|owner| owner.take(file))?;
+            self.owner.iter().try_for_each(|owner| owner.chown(file))?;
             file.write_all(text.as_bytes())
         })
     }
 }
 
-/// Opens the file, and returns its owner. Root leaves a link to the link's owner, or else to the directory's.
+/// Opens the file, and returns its owner. A link is opened with the rights of its owner, or else of the directory's.
 fn open(dir: &Path) -> io::Result<(File, Option<User>)> {
     let entered = Directory::new(dir).enter()?;
     let path = entered.path().join(INTEGRATIONS);
     let name = path.symlink_metadata()?;
-    if name.is_symlink()
-        && let Some(owner) = User::owner(&name).or_else(|| User::owner(&entered.path().metadata().ok()?))
+    let of_directory = || User::owner(&entered.path().metadata().ok()?).filter(|_| name.is_symlink());
+    if is_link(&name)
+        && let Some(owner) = User::owner(&name).or_else(of_directory)
     {
         return Ok((owner.run(|| File::open(path))??, Some(owner)));
     }
     let file = state_files::open(dir, INTEGRATIONS)?;
     let owner = User::owner(&file.metadata()?);
     Ok((file, owner))
+}
+
+/// A backup with hard links gives the file a second name.
+fn is_link(name: &Metadata) -> bool {
+    #[cfg(unix)]
+    if name.is_file() && std::os::unix::fs::MetadataExt::nlink(name) > 1 {
+        return true;
+    }
+    name.is_symlink()
 }

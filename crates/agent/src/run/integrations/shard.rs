@@ -13,7 +13,7 @@ use tidegate::status::IntegrationError;
 use tidegate::store::StateStore;
 use tokio::runtime;
 
-use super::{Created, Integrations, lock, read_file, sealed, write_file};
+use super::{Created, Integrations, IntegrationsFile, lock, read_file, sealed};
 use crate::failure::{Failure, chain};
 
 /// The place that receives each change before the file does.
@@ -108,10 +108,12 @@ impl Integrations {
 
     /// Replaces the file, unless `text` would make the configuration invalid. Returns whether it has changed.
     fn copy(&self, dir: &Path, text: &str) -> Result<bool, String> {
-        if read_file(dir).is_ok_and(|present| present == text) {
+        let (path, file) = (dir.join(super::FILE), IntegrationsFile::read(dir));
+        if file.as_ref().is_ok_and(|present| present.text == text) {
             return Ok(false);
         }
-        let created = Created::parse(&dir.join(super::FILE), text, &self.shared.registry).map_err(|errors| {
+        let file = file.unwrap_or_default();
+        let created = file.as_copy(dir, || Created::parse(&path, text, &self.shared.registry)).map_err(|errors| {
             // The complete errors quote their lines, which can hold secrets.
             let messages: Vec<_> = errors.iter().map(tidegate::config::ConfigError::message).collect();
             format!("this agent cannot run the integrations of the API: {}", messages.join("; "))
@@ -120,7 +122,10 @@ impl Integrations {
         let mut names = created.integrations.iter().map(|created| created.integration().name());
         match names.find(|name| is_configured(*name)) {
             Some(name) => Err(format!("the API has created an integration {name} too; rename the one in the file")),
-            None => write_file(dir, text).map(|()| true),
+            None => file
+                .replace(dir, text)
+                .map(|()| true)
+                .map_err(|error| format!("cannot write {}: {error}", path.display())),
         }
     }
 }

@@ -89,7 +89,7 @@ pub(super) async fn report(member: Arc<Member>) {
 
 /// Runs a router until the configuration changes or the outage has ended. Returns whether that end is delivered.
 ///
-/// `memory` has the state if the folder cannot be used. The next router of this outage continues with it.
+/// `memory` has the state if the directory cannot be used. The next router of this outage continues with it.
 async fn run_router(member: &Member, memory: &mut Option<Arc<MemoryState>>) -> Result<bool, RouterError> {
     let mut recipients = member.recipients.subscribe();
     // An agent that starts during the outage has only the address of the database.

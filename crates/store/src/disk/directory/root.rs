@@ -120,7 +120,7 @@ fn is_writable_by_others(directory: &Metadata) -> bool {
 
 fn refusal(path: &Path, problem: &str) -> io::Error {
     io::Error::other(format!(
-        "{} {problem}, and another user can write its directory, so root does not open it",
+        "{} {problem}, and another user can write its directory, so root does not open it; remove it, or replace it by a copy",
         path.display()
     ))
 }
