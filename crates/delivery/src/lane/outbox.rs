@@ -70,6 +70,8 @@ pub(crate) struct Outbox {
     idle: BTreeSet<(DateTime<Utc>, usize)>,
     calls: BTreeMap<Ticket, Call>,
     next_ticket: u64,
+    /// The latest call in which the service has accepted an event.
+    last_accepted: Option<Ticket>,
     /// The duration of the last request, if a call has several.
     request_time: Duration,
     /// The dead letters that are delivered again.
@@ -111,6 +113,7 @@ impl Outbox {
             idle: BTreeSet::new(),
             calls: BTreeMap::new(),
             next_ticket: 0,
+            last_accepted: None,
             request_time: Duration::ZERO,
             again: Again::default(),
             rejections: Rejections::default(),

@@ -77,13 +77,13 @@ async fn integration_can_deliver_while_it_rejects_only_some_alerts() {
     let can_deliver =
         async |router: &Running| router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
     for rejected in [&["bad"][..], &["bad", "bad-too"]] {
-        let (world, sink, mut router) = start().await;
+        let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_concurrency(4)));
+        let mut router = run(world.router().with_integration(integration("ops", &sink))).await;
         sink.always(Response::RejectIf(
             |event| matches!(event, Event::Issue(issue) if issue.key.resource().to_string().contains("bad")),
         ));
-        for node in rejected {
-            router.publish(world.level(node, 0.9)).await;
-        }
+        // Their requests run at the same time.
+        futures::future::join_all(rejected.iter().map(|node| router.publish(world.level(node, 0.9)))).await;
         wait(1).await;
         assert!(!can_deliver(&router).await, "it may reject everything");
         router.publish(world.level("good", 0.9)).await;

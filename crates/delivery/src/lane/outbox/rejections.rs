@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use tidegate_sink::DeliveryId;
 
+use crate::lane::Ticket;
+
 /// The wait grows by this time with each event that waits, and with each attempt, so that the service gets few requests.
 pub(super) const WAIT: Duration = Duration::from_secs(10);
 const LONGEST_WAIT: Duration = Duration::from_mins(1);
@@ -31,6 +33,8 @@ struct Rejection {
     is_next_plain: bool,
     /// The number of events that were accepted or under way before its first rejection.
     earlier: u64,
+    /// The first call after that rejection.
+    next_call: Ticket,
     /// The most events that have waited together with it. A quota may let them pass one by one, so that many must pass.
     most_waiting: usize,
     waits: usize,
@@ -54,8 +58,9 @@ impl Rejections {
     }
 
     /// Returns whether the service has accepted an event that was sent after the first rejection of an entry.
-    pub(super) fn have_others_passed(&self, entry: usize, accepted: u64) -> bool {
-        self.all.get(&entry).is_some_and(|rejection| accepted > rejection.earlier)
+    pub(super) fn have_others_passed(&self, entry: usize, accepted: u64, last_accepted: Option<Ticket>) -> bool {
+        // `earlier` can include events that were rejected too.
+        self.all.get(&entry).is_some_and(|it| accepted > it.earlier || last_accepted >= Some(it.next_call))
     }
 
     /// Returns the dead letter of an entry that is still retried.
@@ -73,10 +78,15 @@ impl Rejections {
     }
 
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
-    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64) -> AfterRejection {
+    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64, next_call: Ticket) -> AfterRejection {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
-        let rejection =
-            self.all.entry(entry).or_insert(Rejection { is_next_plain: false, earlier, most_waiting: 0, waits: 0 });
+        let rejection = self.all.entry(entry).or_insert(Rejection {
+            is_next_plain: false,
+            earlier,
+            next_call,
+            most_waiting: 0,
+            waits: 0,
+        });
         rejection.is_next_plain = !rejection.is_next_plain;
         if rejection.is_next_plain {
             return AfterRejection::SendPlain;

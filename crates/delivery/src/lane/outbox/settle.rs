@@ -50,6 +50,7 @@ impl Outbox {
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);
+        self.last_accepted = self.last_accepted.max((outcomes.accepted > 0).then_some(ticket));
         let postponement = Attempt::postponement(&outcomes.all);
         let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
         for ((id, delivery), outcome) in deliveries.into_iter().zip(outcomes.all) {
@@ -208,7 +209,8 @@ impl Outbox {
         if verdict != AfterRejection::SendPlain && !is_response {
             let Episode { rejected_at, delivered, .. } = entry.episode_or_new(episode);
             *rejected_at = Some(ended.at);
-            delivered.is_rejected_alone |= self.rejections.have_others_passed(ended.id, gate.accepted());
+            delivered.is_rejected_alone |=
+                self.rejections.have_others_passed(ended.id, gate.accepted(), self.last_accepted);
         }
         match verdict {
             AfterRejection::DeadLetter => return Some(self.give_up(ended, reason, gate.checks_rejections())),
@@ -228,7 +230,7 @@ impl Outbox {
 
     /// Returns the consequence of a rejection, and selects the episode for the next attempt.
     fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
-        let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
+        let verdict = self.rejections.add(ended.id, earlier, gate.accepted(), Ticket(self.next_ticket));
         let entry = &mut self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
         let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
