@@ -56,6 +56,19 @@ async fn a_rolling_restart_repeats_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
+async fn a_standby_approves_no_stop_of_a_node() {
+    let (database, node) = (start_database(), tidegate_testkit::acceptance::ClosedPort::reserve());
+    let shard = Shard::new(&database, LONG).await;
+    let source = format!("[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = ['http://{}']\n", node.address());
+    let [a, b] = shard.pair(&source).await;
+    b.get_until("/api/v1/agents", |agents| agents.contains(&a.address)).await;
+    let refusal = b.site.run(&["health", "--ok-to-stop", &node.address().to_string()]);
+    assert_eq!(refusal.code, Some(1));
+    assert_contains(&refusal.stdout, &["No, do not stop", "this agent is a standby", &a.address]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_standby_serves_the_page_and_its_mutes_outlive_a_takeover() {
     let database = start_database();
     let shard = Shard::new(&database, LONG).await;

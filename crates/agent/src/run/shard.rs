@@ -19,7 +19,9 @@ use tokio::task::JoinSet;
 
 pub(crate) use self::member::Member;
 pub(crate) use self::outage::{Recipients, unfinished_outage};
-pub(crate) use self::requests::{agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe};
+pub(crate) use self::requests::{
+    IS_STANDBY, agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe,
+};
 pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::HeldLease;
 pub(crate) use self::term::Term;

@@ -21,7 +21,7 @@ pub(super) struct Probe {
 pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Probe {
     let remembering = clusters::with_memory(state_dir, cluster).await;
     let (mut inspection, state) = remembering.as_ref().unwrap_or(cluster).inspect_with_state().await;
-    inspection.advice.extend(remembering.err());
+    inspection.advice.extend(remembering.err().map(|missing| missing.to_string()));
     if cluster.gossip_interval().is_none() || state.nodes.iter().all(|node| !node.is_alive()) {
         return Probe { inspection, summary: None, is_complete: true };
     }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use crate::args::HealthArgs;
 use crate::failure::Failure;
 use crate::report::print;
-use crate::run::requests::clusters;
+use crate::run::requests::clusters::{self, NoData};
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -83,6 +83,12 @@ async fn repeat<F: Future<Output = StopCheck>>(
 
 async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>, args: &HealthArgs) -> StopCheck {
     let remembering = clusters::with_memory(state_dir, cluster).await;
+    if let Some(refusal) = remembering.as_ref().err().and_then(NoData::of_standby) {
+        let mut check = StopCheck::default();
+        check.reasons.push(format!("The check needs the history of the cluster, but {refusal}."));
+        check.is_final = true;
+        return check;
+    }
     let cluster = remembering.as_ref().unwrap_or(cluster);
     let mut check = if args.ignore_subscriptions {
         cluster.ok_to_stop_ignoring_subscriptions(node).await
@@ -93,7 +99,7 @@ async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>, a
     if remembering.is_err() && check.assumed_size.is_some() {
         check.reasons.push("Without the agent, the cluster size is unknown; pass --expected-nodes.".to_owned());
     }
-    check.notes.extend(remembering.err());
+    check.notes.extend(remembering.err().map(|missing| missing.to_string()));
     check
 }
 

@@ -1,5 +1,6 @@
 //! Passes the running agent's health reports and cluster members to `tidegate health` and `tidegate check --probe`.
 
+use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tidegate::sources::kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::chain;
+use crate::run::shard::IS_STANDBY;
 use crate::run::{control, requests};
 
 /// How long the agent waits for its first measurements after a start or a reload.
@@ -28,6 +30,23 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) enum Request {
     Reports { clusters: Vec<String>, json: bool },
     Cursor { source: String },
+}
+
+/// The reason why the data of an agent is unavailable, although that seems to run.
+#[derive(Debug)]
+pub(crate) struct NoData(String);
+
+impl NoData {
+    /// Returns the refusal of a standby, which names the active agent.
+    pub(crate) fn of_standby(&self) -> Option<&str> {
+        self.0.starts_with(IS_STANDBY).then_some(&self.0)
+    }
+}
+
+impl fmt::Display for NoData {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "The result leaves out the issues and members that the agent has recorded: {}.", self.0)
+    }
 }
 
 /// A health report in its printed form.
@@ -100,22 +119,19 @@ pub(crate) async fn reports(
     clusters: Vec<String>,
     json: bool,
 ) -> Result<Vec<Option<Report>>, String> {
-    send(dir, Request::Reports { clusters, json }).await
+    send(dir, Request::Reports { clusters, json }).await.map_err(|missing| missing.to_string())
 }
 
 /// Returns the cluster with the members that a running agent remembers.
-pub(crate) async fn with_memory(dir: Option<&Path>, cluster: &KurrentDb) -> Result<KurrentDb, String> {
+pub(crate) async fn with_memory(dir: Option<&Path>, cluster: &KurrentDb) -> Result<KurrentDb, NoData> {
     let cursor: Option<Cursor> = send(dir, Request::Cursor { source: cluster.name().to_owned() }).await?;
     Ok(cursor.into_iter().fold(cluster.clone(), KurrentDb::remembering))
 }
 
-/// The error is a note for the user: an agent seems to run, but its data is unavailable.
-async fn send<T: DeserializeOwned + Default>(dir: Option<&Path>, request: Request) -> Result<T, String> {
+async fn send<T: DeserializeOwned + Default>(dir: Option<&Path>, request: Request) -> Result<T, NoData> {
     let Some(dir) = dir.filter(|dir| control::may_have_socket(dir)) else { return Ok(T::default()) };
     let response = timeout(TIMEOUT, control::send(dir, &requests::Request::Clusters(request))).await;
     let response = response.unwrap_or_else(|_| Err("the agent does not respond".to_owned())).flatten();
     let parsed = response.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
-    parsed.map_err(|reason| {
-        format!("The result leaves out the issues and members that the agent has recorded: {reason}.")
-    })
+    parsed.map_err(NoData)
 }

@@ -19,6 +19,8 @@ use crate::run::control::Response;
 use crate::run::requests::{Request, Tools};
 use crate::state_files::DATABASE;
 
+/// The start of a standby's refusal. Agents of earlier versions send the same words.
+pub(crate) const IS_STANDBY: &str = "this agent is a standby";
 /// The time limit for the response of a peer to a probe.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -65,7 +67,7 @@ pub(crate) fn answer_on_standby(member: &Member, request: &Request) -> Response 
         Request::Status | Request::StatusWith(_) => {
             Ok(format!("This agent is a standby and lists no issues; {advice}.\n{}", describe_agents(member)))
         }
-        _ => Err(format!("this agent is a standby; {advice}")),
+        _ => Err(format!("{IS_STANDBY}; {advice}")),
     }
 }
 
