@@ -7,8 +7,12 @@ mod json;
 mod stack_trace;
 mod text;
 
+use std::sync::LazyLock;
+
 use chrono::{DateTime, Utc};
 use memchr::memchr;
+use memchr::memmem::Finder;
+use serde::de::IgnoredAny;
 use tidegate_event::{LogRecord, Resource};
 
 pub(crate) use self::container::is_container_log;
@@ -101,6 +105,7 @@ impl Parser {
         let line = match self {
             Parser::Text(text) => find_record(bytes, line, is_final, |line| !text.is_first(line))?,
             _ if self.is_console(bytes) => find_record(bytes, line, is_final, console::continues)?,
+            Parser::KurrentDb(_) => cut_line(bytes.get(..line.length)?).unwrap_or(line),
             _ => line,
         };
         let text = bytes.get(..line.length)?;
@@ -155,6 +160,14 @@ fn find_line(bytes: &[u8], is_final: bool) -> Option<Line> {
         }
         None => None,
     }
+}
+
+/// Returns the first part of a line in which KurrentDB has begun another record. It does so after a write to a full volume.
+fn cut_line(line: &[u8]) -> Option<LineLength> {
+    static START: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(br#"{"@t":"#));
+    let length = START.find(line.strip_prefix(b"{")?)? + 1;
+    // A property of a whole record can begin in the same way.
+    serde_json::from_slice::<IgnoredAny>(line).is_err().then_some(LineLength { length, with_end: length })
 }
 
 /// Returns the length of a record with several lines; `None` if it may be incomplete.

@@ -415,3 +415,15 @@ async fn carriage_return_ends_a_line_only_in_a_file_without_line_feeds() {
     append(&folder.path().join("progress.log"), "start\n10 %\r20 %\n");
     assert_eq!(reader.messages().await, ["start", "10 %\r20 %"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn record_after_a_cut_line_is_a_record_of_its_own() {
+    let node = Node::new();
+    node.append("log20260725.json", ["a"]);
+    let mut reader = Reader::new(node.tail());
+    assert!(reader.messages().await.is_empty());
+    let cut = r#"{"@t":"2026-07-25T10:00:00Z","@mt":"cut of"#;
+    let nested = r#"{"@t":"2026-07-25T10:00:01Z","@mt":"whole","value":{"@t":"x"}}"#;
+    append(&node.file("log20260725.json"), format!("{cut}{}{nested}\n", line("b")));
+    assert_eq!(reader.messages().await, [cut, "b", "whole"]);
+}
