@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: tidegate on {{ $labels.instance }} does not respond, so no alerts are sent
-          description: Run `systemctl status tidegate` and `journalctl -u tidegate` on that machine.
+          description: Run `sudo systemctl status tidegate` and `sudo journalctl -u tidegate` on that machine.
       - alert: TidegateStoreFailing
         expr: tidegate_store_up == 0
         for: 1m

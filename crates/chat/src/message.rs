@@ -1,6 +1,6 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{Escalation, WorstState, escalation, location, saved};
+use tidegate_event::internal::{Escalation, WorstState, escalation, location, saved, with_short_names};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Name, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -157,7 +157,8 @@ impl Message {
 
     fn of_issue(issue: &IssueEvent, format: &Format) -> Self {
         let kind = format.line(issue.key.kind(), NAME);
-        let mut message = Self::with_title(issue.severity, [format.line(issue.title(), format.title), kind.clone()]);
+        let title = with_short_names(&issue.key, issue.title(), format.title);
+        let mut message = Self::with_title(issue.severity, [format.line(&title, format.title), kind.clone()]);
         message.thread = issue.episode.to_string();
         message.links = issue.links();
         message.links.retain(|link| link.url.len() <= format.link);

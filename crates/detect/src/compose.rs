@@ -1,14 +1,14 @@
 //! Composes the texts of an event from the words of its detector. No other code edits these texts.
 //!
 //! The ledger keeps each issue as its detector has worded it. Every event is composed from those texts, in this order: the
-//! safeguard, the platform's commands, the notes, the stability, the title of an ended problem, and the state of the cluster
-//! after a crash. Where the result differs from the original texts, the issue's record has both.
+//! borrowed remedies, the safeguard, the platform's commands, the notes, the stability, the title of an ended problem, and the
+//! state after a crash. Where the result differs from the original texts, the issue's record has both.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_event::internal::{
-    Circumstances, Kind, NODE_AGENT_PART, RECOVERED, Reported, Saved, node_names, saved, with_nodes,
+    Circumstances, Comeback, Kind, NODE_AGENT_PART, RECOVERED, Reported, Saved, node_names, saved, with_nodes,
 };
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
 
@@ -16,6 +16,7 @@ use crate::invocation::Invocation;
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::kinds::title;
+use crate::lenders::Lenders;
 use crate::{IssueDetails, safeguard};
 
 /// The end of the cause of an unstable issue.
@@ -77,26 +78,32 @@ impl Composer {
         open: impl Iterator<Item = &'a IssueEvent>,
     ) -> Message {
         let mut saved = report.saved.clone();
-        // 1. The safeguard, and 2. the commands of the platform.
+        let own = &report.details.remedy;
+        let lenders = match report.phase {
+            Phase::Present | Phase::Stale(_) => Lenders::of(key, own, self.cluster(key), open),
+            Phase::Recovered(_) | Phase::Gone(_) | Phase::Closed(_) => Lenders::default(),
+        };
+        // 1. The borrowed remedies and the safeguard, and 2. the commands of the platform.
         let remedy = match (self.cluster(key), &report.sent_remedy) {
             // A restored issue of a whole cluster has no nodes until its next finding.
             (state, Some(sent)) if state.is_none() || node_names(key).next().is_none() => sent.clone(),
             (state, _) => {
-                let remedy = self.remedy(key, &report.details.remedy);
-                let of_safeguard = state.map(|state| safeguard::circumstances(state, key, &remedy)).unwrap_or_default();
-                let is_outage = saved.circumstances.is_outage;
-                saved.circumstances = Circumstances { is_outage, ..of_safeguard }.with_remarks_of(saved.circumstances);
+                let remedy = self.remedy(key, own, &lenders);
+                let of_safeguard =
+                    state.map(|state| safeguard::circumstances(state, key, own, &remedy)).unwrap_or_default();
+                let (is_outage, lenders) = (saved.circumstances.is_outage, lenders.count());
+                saved.circumstances =
+                    Circumstances { is_outage, lenders, ..of_safeguard }.with_remarks_of(saved.circumstances);
                 remedy
             }
         };
         let with_episode = |start| format!("{start}`tidegate close {episode}`").into();
         let remedy = self.with_invocation(key, remedy.strip_suffix(CLOSE).map(with_episode).unwrap_or(remedy));
         // 3. The notes, and 4. the stability.
+        let notes = || lenders.causes() + &self.notes.of(key, self.cluster(key));
         let (cause, notes) = match &report.phase {
-            Phase::Present if saved.stability == Stability::Unstable => {
-                (&report.details.cause, self.notes.of(key, self.cluster(key), open) + UNSTABLE)
-            }
-            Phase::Present => (&report.details.cause, self.notes.of(key, self.cluster(key), open)),
+            Phase::Present if saved.stability == Stability::Unstable => (&report.details.cause, notes() + UNSTABLE),
+            Phase::Present => (&report.details.cause, notes()),
             Phase::Gone(cause) => (cause, GONE.to_owned()),
             Phase::Stale(cause) | Phase::Recovered(cause) | Phase::Closed(cause) => (cause, String::new()),
         };
@@ -109,14 +116,19 @@ impl Composer {
                 title::of(key).map(|title| format!("{RECOVERED}{title}"))
             }
         };
-        // 6. The state of the cluster after a crash.
+        // 6. The state of the node and its cluster after a crash.
+        let node = match saved.circumstances.comeback {
+            Some(Comeback::IsBack) if report.phase == Phase::Present => "; the node is back",
+            Some(Comeback::WasBack) => "; the node has joined and stopped again",
+            _ => "",
+        };
         let cluster = match saved.circumstances.has_leader {
             Some(true) => "; the cluster has a leader",
-            Some(false) => "; the cluster has no leader",
+            Some(false) => Circumstances::NO_LEADER,
             None => "",
         };
         Message {
-            summary: title.unwrap_or_else(|| report.details.summary.clone() + cluster),
+            summary: title.unwrap_or_else(|| report.details.summary.clone() + node + cluster),
             cause: format!("{cause}{notes}"),
             remedy,
             saved,
@@ -124,20 +136,26 @@ impl Composer {
     }
 
     /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
-    pub(crate) fn remedy(&self, key: &IssueKey, own: &Name) -> Name {
-        let advice = self.cluster(key).and_then(|state| safeguard::for_issue(state, key, own));
-        let remedy = advice.map_or_else(|| own.clone(), Name::from);
+    fn remedy(&self, key: &IssueKey, own: &Name, lenders: &Lenders<'_>) -> Name {
+        let own = lenders.remedy(key, own, &self.platforms);
+        let advice = self.cluster(key).and_then(|state| safeguard::for_issue(state, key, &own));
+        let remedy = advice.map_or(own, Name::from);
         self.platforms.adapt(key, &remedy).unwrap_or(remedy)
     }
 
     /// Returns the remedy of a problem that has no issue yet. Without one from its detector, a built-in kind refers to its guide.
-    pub(crate) fn pending_remedy(&self, key: &IssueKey, own: Option<Name>) -> Option<Name> {
+    pub(crate) fn pending_remedy<'a>(
+        &self,
+        key: &IssueKey,
+        own: Option<Name>,
+        open: impl Iterator<Item = &'a IssueEvent>,
+    ) -> Option<Name> {
         let own =
             own.or_else(|| Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into()))?;
         // A pending problem of a whole cluster does not name its nodes, so it may be about any last copy.
         let copies = self.cluster(key).filter(|_| key.resource().node.is_none()).map(ClusterState::last_copies);
         let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
-        Some(self.with_invocation(&key, self.remedy(&key, &own)))
+        Some(self.with_invocation(&key, self.remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open))))
     }
 
     /// Returns a remedy whose `tidegate` commands reach this agent. The alert of another program stays as it is.
@@ -258,7 +276,7 @@ mod tests {
         state.losses = vec![loss];
         let composer = Composer { clusters: [(Some("orders".into()), Arc::new(state))].into(), ..Composer::default() };
         let outage = IssueKey::new("cluster-unavailable", Resource::new().with_cluster("orders"));
-        let remedy = composer.pending_remedy(&outage, Some("Start a.".into())).expect("a remedy");
+        let remedy = composer.pending_remedy(&outage, Some("Start a.".into()), [].into_iter()).expect("a remedy");
         assert!(remedy.starts_with("Disable the automatic restart of a,"), "{remedy}");
     }
 

@@ -24,6 +24,7 @@ use fault::{ClusterFault, NodeFault};
 use history::{Assessment, History};
 pub use impact::Impact;
 pub use links::LINK_PAUSE;
+pub(crate) use node_faults::is_member;
 pub use setup::SetupWarning;
 use streak::Streak;
 use timing::Timing;
@@ -308,7 +309,7 @@ impl ClusterConsensus {
             verdicts.insert(subject.clone(), verdict);
         }
         let is_open = self.subjects.get(cluster).is_some_and(Tracked::is_open);
-        let verdict = match check.node_faults.first_key_value() {
+        let verdict = match check.first_fault() {
             // The fault of a node hides whether the views agree, so an open issue of the cluster stays open.
             Some((node, fault)) if is_open && check.cluster_fault.is_none() => {
                 SubjectHealth::Bad(alerts.of_node(node, fault))

@@ -27,7 +27,7 @@ pub use crate::log::{LINES, StateSize};
 pub use crate::machine::{Fallback, Selected, ServerFigures, ServerMemory, Usage};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;
-pub use crate::remedy::shell_word;
+pub use crate::remedy::{SCAVENGE_NEEDS, SCAVENGE_ROOM, shell_word};
 pub use crate::sequence::{Sequence, Span};
 pub use crate::stalled::{SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::standard::{Standard, Unit, thresholds};

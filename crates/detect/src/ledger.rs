@@ -1,11 +1,10 @@
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{
-    self, BeforeRemark, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times,
-    steady_times,
+    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times, steady_times,
 };
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Name, Origin, Resource, Sample,
@@ -13,15 +12,18 @@ use tidegate_event::{
 };
 
 use crate::compose::{Composer, Phase, Report};
+use crate::ledger::closed::Closed;
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::{Condition, Finding, IssueDetails};
 
+mod closed;
 mod clusters;
 mod content;
 mod entry;
 #[cfg(test)]
 mod properties;
+mod remarks;
 #[cfg(test)]
 mod tests;
 
@@ -29,8 +31,6 @@ mod tests;
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
 /// The maximum number of retired resources.
 const MAX_RETIRED: usize = 100_000;
-/// How many closed episodes are remembered, to recognise their events when the journal is read again.
-const CLOSED: usize = 4_096;
 /// An issue that opens again within this time is unstable.
 const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 
@@ -46,9 +46,9 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 /// - [`Cleared`](Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
 ///   closes only after 15 minutes without the problem.
 /// - [`Unknown`](Condition::Unknown) marks the issue as stale, at once. It stays open.
-/// - The issue of a node that is down contains the cause that the node has logged.
+/// - The issue of a node that is down contains the cause that the node has logged, and the remedy for that cause.
 /// - An issue of a node that merges its index or scavenges mentions that, if the ledger [observes](Ledger::observe) the samples.
-/// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens. The detector repeats its finding
+/// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens or returns. The detector repeats its finding
 ///   in each round, so a fault that outlasts the outage opens its issue then.
 /// - For the kinds of issue that tidegate detects itself, a closed event names the former problem, such as `Problem with node
 ///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
@@ -255,7 +255,12 @@ impl Ledger {
             return None;
         }
         let is_open = self.open.contains_key(&finding.key);
-        if !is_open && self.has_open_cause(&finding.key) {
+        let may_begin = !is_open || (self.is_closing(&finding.key) && matches!(finding.condition, Condition::Met(_)));
+        if may_begin && self.has_open_cause(&finding.key) {
+            // The close would claim that the problem has not recurred.
+            if let Some((since, _)) = self.open.get_mut(&finding.key).and_then(|entry| entry.gone.as_mut()) {
+                *since = finding.at;
+            }
             return None;
         }
         let times =
@@ -303,26 +308,29 @@ impl Ledger {
         if let Some(entry) = self.open.get_mut(&opening.key) {
             (entry.report, entry.subject) = (report, key);
         }
+        self.update_borrowers(&opening.key);
         opening
     }
 
     /// Updates an open issue whose problem still exists.
     fn confirm(&mut self, key: &IssueKey, mut details: IssueDetails, at: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get_mut(key)?;
-        let is_back = entry.gone.take().is_some();
+        let has_returned = entry.gone.take().is_some();
         if self.is_steady && key.origin() == Origin::Own {
             details.severity = entry.steady_severity(details.severity, at);
         }
         let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
+        let is_remark = entry.has_only_remarks_since(&before);
+        let circumstances = &mut entry.report.saved.circumstances;
         // A gossip round sets this fact. After a pause of the problem, it is outdated.
-        entry.report.saved.circumstances.has_leader = before.saved.circumstances.has_leader.filter(|_| !is_back);
+        circumstances.has_leader = before.saved.circumstances.has_leader.filter(|_| !has_returned);
         let is_same = before.details.remedy == entry.report.details.remedy;
         if before.sent_remedy.is_some() && is_same && self.composer.cluster(key).is_none() {
-            (entry.report.sent_remedy, entry.report.saved.circumstances) =
-                (before.sent_remedy, before.saved.circumstances);
+            *circumstances = before.saved.circumstances.with_remarks_of(*circumstances);
+            entry.report.sent_remedy = before.sent_remedy;
         }
         entry.subject = key.clone();
-        self.update(key, is_back, at)
+        if is_remark { self.add_remark(key, at) } else { self.update(key, has_returned, at) }
     }
 
     /// Returns the update of an open issue that waits for its time, as an event at `at`.
@@ -372,8 +380,12 @@ impl Ledger {
     }
 
     fn compose(&self, key: &IssueKey, episode: EpisodeId, report: &Report) -> Content {
-        let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
-        Content::new(report, self.composer.compose(key, episode, report, current))
+        Content::new(report, self.composer.compose(key, episode, report, self.present()))
+    }
+
+    /// Returns the last event of each issue whose problem exists.
+    fn present(&self) -> impl Iterator<Item = &IssueEvent> {
+        self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last)
     }
 
     /// Returns whether `symptom` is explained by another open issue.
@@ -437,7 +449,9 @@ impl Ledger {
         self.open.get_mut(key)?.report.enter(Phase::Closed(cause.to_owned()));
         let entry = self.open.get(key)?;
         let event = self.compose(&entry.subject, entry.last.episode, &entry.report).into_next(&entry.last, at);
-        Some(self.record(IssueEvent { state: IssueState::Closed, ..event }, at))
+        let event = self.record(IssueEvent { state: IssueState::Closed, ..event }, at);
+        self.update_borrowers(key);
+        Some(event)
     }
 
     /// Closes the [recovering](Self::is_recovering) issues now, each with the cause of its recovery.
@@ -496,20 +510,6 @@ impl Ledger {
         self.offer(key, self.compose(&entry.subject, entry.last.episode, &entry.report), at_once, at)
     }
 
-    /// Like [`update`](Self::update), if neither a finding nor the safeguard has changed the issue. A pager needs no such edit.
-    fn add_remark(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get(key)?;
-        let mut content = self.compose(&entry.subject, entry.last.episode, &entry.report);
-        let former = saved(&entry.last.key).circumstances;
-        let has_other_news = entry.must_repeat
-            || entry.pending.as_ref().is_some_and(|pending| pending.saved.before_remark.is_none())
-            || content.saved.circumstances.with_remarks_of(former) != former;
-        if !has_other_news && !content.equals(&entry.last) {
-            content.saved.before_remark = Some(BeforeRemark::after(&entry.last));
-        }
-        self.offer(key, content, false, at)
-    }
-
     /// Returns the update with this content, or stores it for later.
     fn offer(&mut self, key: &IssueKey, content: Content, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let interval = self.update_interval;
@@ -529,7 +529,9 @@ impl Ledger {
     pub fn emit_pending(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get_mut(key)?;
         let event = entry.pending.take()?.into_next(&entry.last, at);
-        Some(self.record(event, at))
+        let event = self.record(event, at);
+        self.update_borrowers(key);
+        Some(event)
     }
 
     /// Records `event` as the last of its episode.
@@ -562,30 +564,6 @@ impl Ledger {
             self.waiting.insert(event.key.clone());
         }
         event
-    }
-}
-
-/// The most recently closed episodes.
-#[derive(Debug, Clone, Default)]
-struct Closed {
-    episodes: BTreeSet<EpisodeId>,
-    order: VecDeque<EpisodeId>,
-}
-
-impl Closed {
-    fn contains(&self, episode: EpisodeId) -> bool {
-        self.episodes.contains(&episode)
-    }
-
-    fn insert(&mut self, episode: EpisodeId) {
-        if self.episodes.insert(episode) {
-            self.order.push_back(episode);
-        }
-        if self.order.len() > CLOSED
-            && let Some(oldest) = self.order.pop_front()
-        {
-            self.episodes.remove(&oldest);
-        }
     }
 }
 

@@ -87,6 +87,7 @@ mod lagging;
 mod leadership;
 mod leak;
 mod ledger;
+mod lenders;
 mod list;
 mod log;
 mod machine;
@@ -102,6 +103,7 @@ mod sequence;
 mod skipped;
 mod stalled;
 mod standard;
+mod start;
 mod status;
 #[cfg(test)]
 mod test_util;

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{MACHINE_LABEL, configured_resource, is_same_node, saved, with_reason};
-use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
+use tidegate_event::internal::{Circumstances, MACHINE_LABEL, configured_resource, is_same_node, saved, with_reason};
+use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, Sample, figure, text};
 
+use self::comeback::{Aftermath, Return};
 use crate::clock::LONGEST_DELAY;
 use crate::compose::reported;
 use crate::resources::{Resources, State};
@@ -13,6 +14,8 @@ use crate::{Condition, Finding, IssueDetails, pod};
 
 mod archive;
 mod auto_scavenge;
+mod comeback;
+mod cut_line;
 mod fatal;
 mod outage;
 mod plugin;
@@ -38,11 +41,17 @@ const MAX_LINE: usize = 300;
 /// How soon after another line, in milliseconds, a line only repeats the problem.
 const REPEATED: i64 = 10_000;
 
+/// The most that the clocks of the node and the agent may differ, in seconds.
+const SKEW: f64 = 5.0;
+
 /// The metric in the evidence of an issue that a log line opened.
 pub const LINES: &str = "log.lines";
 /// The exceptions of work that a shutdown interrupts: the node closes its files first.
 const INTERRUPTED: [&str; 4] =
     ["FileBeingDeletedException", "ObjectDisposedException", "OperationCanceledException", "TaskCanceledException"];
+
+/// The server wraps this exception in those about damaged files.
+const OUT_OF_MEMORY: &str = "OutOfMemoryException";
 
 /// The kinds whose problem lasts after its log line, until another sign shows its end.
 const LASTING: [&str; 2] = [ScavengeFailed::KIND, auto_scavenge::PLUGIN.kind];
@@ -77,11 +86,15 @@ struct LoggedIssue {
     opened_before_start: Option<i64>,
     /// Whether the failed operation was started again.
     is_retried: bool,
+    /// `None` for an issue from before the start of the agent.
+    aftermath: Option<Aftermath>,
+    returned: Return,
 }
 
 impl State for LoggedIssue {
     fn reset(&mut self) {
         self.quiet_since = [None; 2];
+        self.returned.reset();
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
@@ -96,6 +109,7 @@ impl State for LoggedIssue {
         self.reason.clone_from(&saved(&issue.key).reason);
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
+        self.returned = Return::restored(saved(&issue.key).circumstances.comeback);
     }
 }
 
@@ -104,6 +118,7 @@ impl LoggedIssue {
     fn count(&mut self, at: i64) -> Vec<Reading> {
         self.lines += 1.0;
         self.is_retried = false;
+        self.returned = Return::default();
         self.quiet_since = [Some(at), None];
         self.last = Some(at);
         vec![Reading::new(LINES, self.lines, "{line}")]
@@ -115,6 +130,12 @@ impl LoggedIssue {
         // The agent's clock may have been set back. A much older log line may only be late.
         since.take_if(|since| matches!(clock, Clock::Agent) && *since - at > LONGEST_DELAY);
         at - *since.get_or_insert(at)
+    }
+
+    /// Returns whether the up time of the node shows a start after the last line.
+    fn has_started_since(&self, up_time: &Sample) -> bool {
+        let last = self.last.or(self.last_before_start).or(self.opened_before_start);
+        last.is_some_and(|last| up_time.value() + SKEW < (up_time.at.timestamp_millis() - last) as f64 / 1_000.0)
     }
 
     fn repeats(&self, at: i64) -> bool {
@@ -150,6 +171,8 @@ impl Resources<LoggedIssue> {
         if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
             finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
         }
+        let comeback = self.get(resource).and_then(|node| node.state.returned.comeback);
+        finding.key = Circumstances { comeback, ..Circumstances::default() }.apply(finding.key);
         match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
             Some(reason) => Finding { key: with_reason(finding.key, reason), ..finding },
             None => finding,
@@ -219,6 +242,11 @@ fn quote(record: &LogRecord) -> String {
     let lines: Vec<String> =
         std::iter::once(record.message.as_str()).chain(exception).map(|line| text::line(line, MAX_LINE)).collect();
     format!("at {}: {}", figure::time(record.at), lines.join(" "))
+}
+
+/// Returns whether a line is the one with the version, which each start logs.
+fn is_start(record: &LogRecord) -> bool {
+    ["DB VERSION:", "ES VERSION:"].iter().any(|start| record.message.contains(start))
 }
 
 /// Returns whether a line reports an error that only shows that the work was interrupted.

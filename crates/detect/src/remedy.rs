@@ -7,6 +7,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tidegate_event::internal::Part;
 use tidegate_event::{Labels, Name, Resource, Sample};
 
+use crate::kinds::commands::RECOVERY;
+
 /// The metric that is 1 if a node is polled over TLS, and 0 otherwise.
 const TLS: &str = "kurrentdb.tls";
 /// The characters that are encoded in a segment of a path: all but the unreserved ones.
@@ -17,6 +19,14 @@ const MAX_NODES: usize = 100_000;
 pub(crate) const NEW_LICENSE: &str =
     "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.";
 
+/// The conditions of a scavenge. Each node begins a new chunk, and exits if it has no room for that.
+pub const SCAVENGE_NEEDS: &str = "needs at least 1 GiB free on each node, and no running backup";
+/// The bytes in [`SCAVENGE_NEEDS`].
+pub const SCAVENGE_ROOM: f64 = 1024.0 * 1024.0 * 1024.0;
+
+/// A function that writes a remedy.
+pub(crate) type WriteRemedy = fn(&Target<'_>) -> String;
+
 /// The recommended action of a detector.
 #[derive(Debug, Clone)]
 pub(crate) enum Remedy {
@@ -24,7 +34,7 @@ pub(crate) enum Remedy {
     Text(Name),
     /// A text that depends on the measurement.
     Command {
-        write: fn(&Target<'_>) -> String,
+        write: WriteRemedy,
         /// The nodes that are polled without TLS.
         plain_nodes: HashSet<Resource>,
     },
@@ -44,7 +54,7 @@ impl From<Name> for Remedy {
 }
 
 impl Remedy {
-    pub(crate) fn command(write: fn(&Target<'_>) -> String) -> Self {
+    pub(crate) fn command(write: WriteRemedy) -> Self {
         Self::Command { write, plain_nodes: HashSet::default() }
     }
 
@@ -77,19 +87,23 @@ impl Remedy {
         self.write(resource, None)
     }
 
-    /// Returns the text without a sample; `None` if a command would lack the node. `special`: the command for the cause.
-    pub(crate) fn of_node(&self, resource: &Resource, special: Option<fn(&Target<'_>) -> String>) -> Option<Name> {
+    /// Like [`text_for`](Self::text_for). `special`: the text for the cause, unless a text is configured.
+    pub(crate) fn for_cause(&self, resource: &Resource, special: Option<WriteRemedy>) -> Name {
         match self {
-            Self::Text(text) => Some(text.clone()),
-            Self::Command { write, plain_nodes } => resource
-                .node
-                .as_ref()
-                .map(|_| special.unwrap_or(*write)(&Target::new(resource, None, plain_nodes)).into()),
+            Self::Text(text) => text.clone(),
+            Self::Command { write, plain_nodes } => {
+                special.unwrap_or(*write)(&Target::new(resource, None, plain_nodes)).into()
+            }
         }
     }
 
+    /// Returns the text without a sample; `None` if a command would lack the node. `special`: the command for the cause.
+    pub(crate) fn of_node(&self, resource: &Resource, special: Option<WriteRemedy>) -> Option<Name> {
+        (matches!(self, Self::Text(_)) || resource.node.is_some()).then(|| self.for_cause(resource, special))
+    }
+
     /// Returns the text for a cause with its own command, unless a text is configured.
-    pub(crate) fn text_with(&self, write: fn(&Target<'_>) -> String, sample: &Sample) -> Name {
+    pub(crate) fn text_with(&self, write: WriteRemedy, sample: &Sample) -> Name {
         match self {
             Self::Text(text) => text.clone(),
             Self::Command { plain_nodes, .. } => {
@@ -168,6 +182,33 @@ impl<'a> Target<'a> {
         let value = label.and_then(|label| self.labels?.value(label));
         utf8_percent_encode(value.map_or(segment, |value| value), SEGMENT).to_string()
     }
+}
+
+/// Returns the repair of a damaged database. The other nodes must have its events before its files are moved.
+pub(crate) fn replace_data(target: &Target<'_>) -> String {
+    format!(
+        "Check the disk of {}: `sudo dmesg -T`. A restart repairs no chunk: the node can start and still fail its reads. Once \
+             `{}` approves, stop the node, move its data aside, and start it empty or restored. Otherwise, and for a single \
+             node, follow {RECOVERY}.",
+        target.node(),
+        target.stop_check()
+    )
+}
+
+/// Returns the sentences for a volume that fills. `scavenge`: the command; `None` if the volume has no room for that.
+pub(crate) fn if_database_volume(scavenge: Option<&str>) -> String {
+    let advice = match scavenge {
+        Some(command) => format!("A scavenge can free space, but {SCAVENGE_NEEDS}: `{command}`"),
+        None => format!("Do not start a scavenge now: it {SCAVENGE_NEEDS}."),
+    };
+    format!(
+        "Never delete database files. If the database is on this volume, KurrentDB exits when less than 256 MiB are free. {advice}"
+    )
+}
+
+/// Returns a remedy that another sentence can follow.
+pub(crate) fn with_period(remedy: &str) -> String {
+    if remedy.ends_with('.') { remedy.to_owned() } else { format!("{remedy}.") }
 }
 
 /// Returns a name for a sentence. A backtick in it would start code, or shift the start of the next command.

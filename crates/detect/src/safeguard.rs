@@ -10,9 +10,12 @@ use tidegate_event::{ClusterState, IssueKey, Name};
 use crate::consensus::list;
 use crate::kinds::commands::{RECOVERY, STATUS};
 use crate::remedy::plain_name;
+use crate::start::Start;
 use crate::{ClusterConsensus, EventsLost, NodeFatal};
 
 const START_NO_NODE: &str = "Start or restart no node yet.";
+/// The kinds whose usual remedies start a node.
+const START_NODES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, NodeFatal::KIND];
 /// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
 const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
 
@@ -46,10 +49,9 @@ pub fn for_copies<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a 
 
 /// Returns the remedy that replaces the `own` one of a built-in issue.
 pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Option<String> {
-    let advice = replacement(state, issue);
-    let may_start_nodes = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, NodeFatal::KIND]
-        .contains(&Kind::of(issue)?.name)
-        && !advice.as_deref().unwrap_or(own).starts_with(START_NO_NODE);
+    let advice = replacement(state, issue).or_else(|| for_start_of_all(state, own));
+    let may_start_nodes =
+        START_NODES.contains(&Kind::of(issue)?.name) && !advice.as_deref().unwrap_or(own).starts_with(START_NO_NODE);
     let Some(leader) = state.former_lone_leader.as_ref().filter(|_| may_start_nodes) else { return advice };
     let condition = format!(
         "If {} has run with `ClusterSize=1`, start no node yet, and follow {RECOVERY}. Otherwise: ",
@@ -59,48 +61,53 @@ pub(crate) fn for_issue(state: &ClusterState, issue: &IssueKey, own: &str) -> Op
 }
 
 /// Returns the facts on which the advice of an issue depends. The detector of a loss of events writes that advice itself.
-pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey, remedy: &str) -> Circumstances {
+pub(crate) fn circumstances(state: &ClusterState, issue: &IssueKey, own: &str, remedy: &str) -> Circumstances {
     let forbids_start = remedy.starts_with(START_NO_NODE);
     let is_about_loss = Kind::of(issue).is_some_and(|kind| kind.name == EventsLost::KIND);
-    if !is_about_loss && for_issue(state, issue, "").is_none() {
+    if !is_about_loss && for_issue(state, issue, own).is_none() {
         return Circumstances { forbids_start, ..Circumstances::default() };
     }
     Circumstances {
-        is_outage: false,
         forbids_start,
         has_lone_leader: leader_without_follower(state).is_some(),
         had_lone_leader: state.former_lone_leader.is_some(),
         last_copies: u8::try_from(state.last_copies().len()).unwrap_or(u8::MAX),
-        has_leader: None,
+        ..Circumstances::default()
     }
 }
 
 fn replacement(state: &ClusterState, issue: &IssueKey) -> Option<String> {
     let resource = issue.resource();
     match (Kind::of(issue)?.name, &resource.node, &resource.part) {
-        (_, Some(_), _) => {
+        (kind, Some(_), _) => {
             // Any other name, such as that of a machine, may be the leader's.
-            let is_other_voter = |name: &Name| {
+            let must_wait = |name: &Name| {
                 let node = state.resolve(name);
                 state.removed.contains(name)
-                    || node.is_some_and(|node| !node.is_read_only && !state.leaders.contains(&node.member))
+                    || node.is_some_and(|node| {
+                        (!node.is_read_only || START_NODES.contains(&kind)) && !state.leaders.contains(&node.member)
+                    })
             };
-            let advice = for_lone_leader(state).filter(|_| node_names(issue).any(is_other_voter));
+            let advice = for_lone_leader(state).filter(|_| node_names(issue).any(must_wait));
             join(advice, for_copies(state, node_names(issue)))
         }
         (ClusterConsensus::KIND, _, None) => for_members(state),
-        (ClusterConsensus::UNAVAILABLE, ..) if state.leaders.len() < 2 => for_outage(state, issue),
+        (ClusterConsensus::UNAVAILABLE, ..) if state.leaders.len() < 2 => for_outage(state, node_names(issue)),
         _ => None,
     }
 }
 
+/// The order for the start of all nodes includes those that the issue does not name.
+fn for_start_of_all(state: &ClusterState, own: &str) -> Option<String> {
+    matches!(Start::of(own), Start::All { .. }).then(|| for_outage(state, state.last_copies()))?
+}
+
 /// A running node with lost events takes part in the next election, and the side that loses it truncates its log.
-fn for_outage(state: &ClusterState, issue: &IssueKey) -> Option<String> {
+fn for_outage<'a>(state: &ClusterState, names: impl IntoIterator<Item = &'a Name>) -> Option<String> {
     if has_running_copy(state) {
         return for_copies(state, state.last_copies()).map(|advice| format!("{START_NO_NODE} {advice}"));
     }
-    for_copies(state, node_names(issue))
-        .map(|advice| format!("{advice} To end the outage, check only the other nodes: {STATUS}."))
+    for_copies(state, names).map(|advice| format!("{advice} To end the outage, check only the other nodes: {STATUS}."))
 }
 
 fn has_running_copy(state: &ClusterState) -> bool {

@@ -108,15 +108,12 @@ impl Threshold {
             .with_critical(0.90)
             .with_wording(Usage { subject: disk, state: "full" })
             .with_list(&list::VOLUMES)
-            .with_refinements(Refinements { remedies: &[(INODE_USAGE, volume::free_inodes)], ..Refinements::default() })
-            .with_command(|target| {
-                format!(
-                    "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or move to a larger \
-                     disk. If the database is on this volume, a scavenge can free space (`POST /admin/scavenge`), and \
-                     KurrentDB exits when less than 256 MiB are free.",
-                    target.part().as_deref().unwrap_or("/")
-                )
+            .with_refinements(Refinements {
+                remedies: &[(INODE_USAGE, volume::free_inodes)],
+                without_room: Some(|target| volume::free_space(target, None)),
+                ..Refinements::default()
             })
+            .with_command(|target| volume::free_space(target, Some("POST /admin/scavenge")))
     }
 
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5

@@ -228,7 +228,7 @@ impl Threshold {
             Condition::Cleared { cause, evidence }
         } else {
             let summary = self.wording.summary(&figures);
-            let remedy = match figures.reason.and_then(|reason| self.refinements.remedy(reason)) {
+            let remedy = match self.refinements.remedy(figures.reason, figures.denominator - figures.numerator) {
                 Some(write) => self.remedy.text_with(write, sample),
                 None => self.remedy.text(sample),
             };
@@ -296,8 +296,9 @@ impl Detector for Threshold {
             let figures = self.figures(resource, value, Some(series.details()));
             let mut pending = PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures));
             pending.cause = Some(self.wording.cause(&figures));
-            pending.remedy =
-                self.remedy.of_node(resource, figures.reason.and_then(|reason| self.refinements.remedy(reason)));
+            pending.remedy = self
+                .remedy
+                .of_node(resource, self.refinements.remedy(figures.reason, figures.denominator - figures.numerator));
             let is_new = self.series.now().is_none_or(|now| now - since < SPIKE);
             Some(PendingIssue { is_observation: has_spikes && is_new, ..pending })
         };

@@ -94,9 +94,28 @@ pub struct Circumstances {
     /// Whether the cluster has a leader since a node has crashed; `None` for other issues, and if no later gossip shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub has_leader: Option<bool>,
+    /// Whether the node has joined the cluster again since it logged the problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub comeback: Option<Comeback>,
+    /// The number of other issues whose cause and remedy the message repeats.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub lenders: u8,
+}
+
+/// The state of a node that has joined its cluster again after a crash or a truncation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Comeback {
+    /// It is a member.
+    IsBack,
+    /// It has stopped since, without logging the problem again.
+    WasBack,
 }
 
 impl Circumstances {
+    /// The end of the summary of a crash while the cluster has no leader.
+    pub const NO_LEADER: &str = "; the cluster has no leader";
+
     /// Returns whether none of the facts applies.
     pub fn is_usual(&self) -> bool {
         *self == Self::default()
@@ -111,12 +130,19 @@ impl Circumstances {
             had_lone_leader: self.had_lone_leader || other.had_lone_leader,
             last_copies: self.last_copies.max(other.last_copies),
             has_leader: self.has_leader.into_iter().chain(other.has_leader).min(),
+            comeback: self.comeback.max(other.comeback),
+            lenders: self.lenders.saturating_add(other.lenders),
         }
     }
 
-    /// Returns them with the remarks of `other`. A *remark* only informs people, and needs no action.
+    /// Returns these circumstances with the remarks of `other`. A *remark* only informs people, and needs no action.
     pub fn with_remarks_of(self, other: Self) -> Self {
-        Self { has_leader: other.has_leader, ..self }
+        Self { has_leader: other.has_leader, comeback: other.comeback, ..self }
+    }
+
+    /// Returns whether more than a remark has changed. The end of a borrowed remedy is a remark too.
+    pub fn has_news_since(self, former: Self) -> bool {
+        Self { lenders: self.lenders.max(former.lenders), ..self.with_remarks_of(former) } != former
     }
 
     /// Sets them in a key.
@@ -133,7 +159,7 @@ impl Circumstances {
 /// A pager receives no edit for a remark. If a person has resolved the incident there, any edit opens a new one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeforeRemark {
-    /// Its sequence.
+    /// The sequence number of that event.
     pub sequence: u32,
     summary: String,
     cause: String,
@@ -147,6 +173,13 @@ impl BeforeRemark {
             let (summary, cause, remedy) = (last.summary.clone(), last.cause.clone(), last.remedy.clone());
             Arc::new(Self { sequence: last.sequence, summary, cause, remedy })
         })
+    }
+
+    /// Returns an event without the remark that its cluster has no leader; `None` if it has none. That often lasts only
+    /// for an election, and a pager would keep it.
+    pub fn omit_no_leader(issue: &IssueEvent) -> Option<IssueEvent> {
+        let summary = issue.summary.strip_suffix(Circumstances::NO_LEADER)?.to_owned();
+        Some(IssueEvent { summary, ..issue.clone() })
     }
 
     /// Returns an event with the texts from before its remark; `None` if it has changed more than that.
@@ -271,4 +304,9 @@ pub(crate) struct Transient {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_steady(stability: &Stability) -> bool {
     *stability == Stability::Steady
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u8) -> bool {
+    *count == 0
 }

@@ -14,7 +14,7 @@ pub use self::node::{NodeState, Presence};
 pub use self::setup::ClusterSetup;
 pub use self::size::{ClusterSize, SizeSource};
 use crate::node_name::is_name_of;
-use crate::{ClusterViews, Name, Sample, Signal};
+use crate::{ClusterViews, MemberRole, Name, Sample, Signal};
 
 /// The size, members, leader and commits of a cluster, as all parts of tidegate use them.
 ///
@@ -176,6 +176,17 @@ impl ClusterState {
     /// Returns how many bytes a node is behind the leader; `None` unless both have responded.
     pub fn lag(&self, node: &NodeState) -> Option<u64> {
         Some(self.leader()?.own_position()?.saturating_sub(node.own_position()?))
+    }
+
+    /// Returns whether a node lacks a part of the log that another one has. A follower or a replica may lack the latest writes.
+    #[doc(hidden)]
+    pub fn is_behind(&self, node: &NodeState) -> bool {
+        /// The bytes that a busy cluster can write until the gossip has the position of a node.
+        const LATEST_WRITES: u64 = 256 << 20;
+        let end = self.nodes.iter().filter(|other| other.is_alive()).filter_map(|other| other.written).max();
+        let follows = matches!(node.role, Some(MemberRole::Leader | MemberRole::Follower));
+        let tolerance = |end: u64| if follows { LATEST_WRITES.min(end / 10) } else { 0 };
+        node.written.zip(end).is_some_and(|(own, end)| end.saturating_sub(own) > tolerance(end))
     }
 
     /// Returns whether a running node does not write to its disk, or holds up the commits.

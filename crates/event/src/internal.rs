@@ -1,7 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
 pub use crate::attachments::{
-    Addressee, BeforeRemark, Circumstances, Escalation, Reported, Saved, SteadyTimes, WorstState,
+    Addressee, BeforeRemark, Circumstances, Comeback, Escalation, Reported, Saved, SteadyTimes, WorstState,
 };
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
@@ -19,6 +19,7 @@ pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
+pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 pub use crate::trace::{Resolution, Trace};

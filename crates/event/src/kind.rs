@@ -118,6 +118,7 @@ const KINDS: &[Kind] = &[
         .rated(&[Critical])
         .needs(&[Need::Log(LogLevel::Error)])
         .only_with_source()
+        .explained_by(&["log-truncation"])
         .part_of(NODE_FATAL),
     Kind::reserved("node-restarting", "Repeated restarts of")
         .rated(&[Error])
@@ -232,7 +233,7 @@ pub struct Kind {
     pub needs: &'static [Need],
     /// Data that replaces all of `needs`.
     pub fallback: Option<Need>,
-    /// The kinds whose open issues on the same node add their reason to its cause.
+    /// The kinds whose open issues on the same node lend it their cause and their remedy.
     pub explained_by: &'static [&'static str],
     /// The kind whose open issue on the cluster keeps this one from opening.
     pub symptom_of: Option<&'static str>,

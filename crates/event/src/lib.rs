@@ -70,6 +70,7 @@ mod resource;
 mod resource_labels;
 mod sample;
 mod severity;
+mod short_title;
 mod signal;
 mod stability;
 mod supply;

@@ -1,7 +1,7 @@
 //! Advice on a cluster. It opens no issue. The limits are those of Kurrent's best practices.
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::CHUNK;
+use tidegate_detect::internal::{CHUNK, SCAVENGE_NEEDS, SCAVENGE_ROOM};
 use tidegate_event::figure::bytes;
 use tidegate_event::text;
 use tidegate_router::{ClusterFigures, VolumeFigures};
@@ -30,10 +30,10 @@ pub(crate) fn sentence(advice: &str) -> String {
 fn filling_volume(figures: &ClusterFigures) -> Option<String> {
     let days = facts::days_until_full(&figures.volumes).filter(|days| *days < FULL_WITHIN)?;
     let volume = figures.volumes.iter().find(|volume| volume.days_until_full == Some(days))?;
-    let remedy = if volume.is_database {
-        "Enlarge it, or scavenge."
-    } else {
-        "Enlarge it, or scavenge if the database is on it."
+    let remedy = match volume.is_database {
+        _ if volume.free < SCAVENGE_ROOM => "Enlarge it.".to_owned(),
+        true => format!("Enlarge it, or start a scavenge, which {SCAVENGE_NEEDS}."),
+        false => format!("Enlarge it. If the database is on it, you can start a scavenge, which {SCAVENGE_NEEDS}."),
     };
     Some(format!(
         "At its recent growth, {} will be full in {}. {remedy}",
@@ -71,7 +71,7 @@ fn cache(figures: &ClusterFigures) -> Option<String> {
 
 fn scavenge(figures: &ClusterFigures, now: DateTime<Utc>) -> Option<String> {
     let age = now - figures.last_scavenge_at.or(figures.watched_since)?;
-    let remedy = "Deleted and expired events keep their space until one runs.";
+    let remedy = format!("Deleted and expired events keep their space until one runs. It {SCAVENGE_NEEDS}.");
     (age > SCAVENGE_INTERVAL).then(|| format!("tidegate has seen no scavenge for {} days. {remedy}", age.num_days()))
 }
 

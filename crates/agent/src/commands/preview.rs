@@ -64,7 +64,7 @@ fn full_disk(planned: &PlannedIntegration, instance: &str, at: DateTime<Utc>) ->
     IssueEvent {
         summary: format!("Disk /var/lib/kurrentdb of {instance} is 96 % full"),
         cause: "480 GiB of 500 GiB are used (96 %, limit 80 %).".to_owned(),
-        remedy: "Enlarge the volume, or run a scavenge.".into(),
+        remedy: "Delete what is not needed, or enlarge the volume.".into(),
         evidence: vec![Reading::new("tidegate.disk_usage", 0.96, "1").with_limit(0.8)],
         ..own_issue("disk-usage", resource, Severity::Critical, at)
     }

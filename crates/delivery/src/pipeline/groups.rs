@@ -217,7 +217,8 @@ impl Groups {
         } else {
             self.of_member.insert(issue.key.clone(), id);
             let restored = if self.is_pager { BeforeRemark::restore(issue) } else { None };
-            let restored = restored.map(|issue| Arc::new(issue.into()));
+            let shortened = BeforeRemark::omit_no_leader(restored.as_ref().unwrap_or(issue)).filter(|_| self.is_pager);
+            let restored = shortened.or(restored).map(|issue| Arc::new(issue.into()));
             group.put(restored.as_ref().unwrap_or(event), placement, now, effects);
         }
     }

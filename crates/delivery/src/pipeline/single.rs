@@ -120,7 +120,7 @@ impl Thread for Single {
     }
 }
 
-/// Returns whether the destination is a pager, and lacks only a remark of the event that waits.
+/// Returns whether the pending event would only add a remark to the alert in a pager.
 fn is_remark_for_pager(issue: &IssueEvent, progress: Progress<'_>, outbox: &Outbox) -> bool {
     let Some(before) = &saved(&issue.key).before_remark else { return false };
     let has_the_rest = (before.sequence..issue.sequence).contains(&progress.accepted_sequence());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
 use super::commits::Commits;
-use super::fault::NodeFault;
+use super::fault::{ClusterFault, NodeFault};
 use super::{ConsensusCheck, edits};
 use crate::IssueDetails;
 use crate::clock::to_ms;
@@ -53,8 +53,16 @@ impl Alerts<'_> {
 
     pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
         let summary = format!("{}; {}", fault.headline(node), self.headline());
-        let mut remedy = fault.remedy(node, self.check.is_single_node());
-        if let Some(edit) = self.state.node(node).and_then(|node| edits::if_retired(node, self.state)) {
+        let (known, is_single_node) = (self.state.node(node), self.check.is_single_node());
+        let is_voter = known.is_none_or(|node| !node.is_read_only);
+        let needs_start = (fault.is_silent() && is_voter) || *fault == NodeFault::Waiting;
+        let mut remedy = if needs_start && self.check.availability.lacks_majority(self.state) {
+            self.check.availability.remedy(self.state, is_single_node)
+        } else {
+            fault.remedy(node, is_single_node)
+        };
+        let is_surplus = self.check.surplus.contains(node);
+        if let Some(edit) = known.and_then(|node| edits::if_retired(node, is_surplus, self.state)) {
             remedy = format!("{remedy} {edit}");
         }
         let mut details = self.details(&summary, fault.cause(node), &remedy);
@@ -70,7 +78,14 @@ impl Alerts<'_> {
     pub(super) fn of_cluster(&self) -> Option<IssueDetails> {
         let fault = self.check.cluster_fault.as_ref()?;
         let summary = format!("{}; {}", fault.headline(), self.headline());
-        Some(self.details(&summary, fault.cause(), fault.remedy()))
+        let availability = &self.check.availability;
+        let remedy = match fault {
+            ClusterFault::Voters { .. } if availability.lacks_majority(self.state) => {
+                availability.remedy(self.state, self.check.is_single_node())
+            }
+            _ => fault.remedy().to_owned(),
+        };
+        Some(self.details(&summary, fault.cause(), &remedy))
     }
 
     fn headline(&self) -> String {

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use tidegate_event::{ClusterState, Name, NodeState, Presence, ViewError, ViewErrorKind};
 
-use super::fault::{STARTING, failure, failure_remedy, is_silent};
-use super::words::{list, with_verb};
+use super::fault::{CHECK_MEMBERS, FIRST_STATES, failure, failure_remedy, is_silent};
+use super::words::{list, machines, with_verb};
 use crate::cluster::responses::{Response, Responses};
 use crate::figure::capitalized;
+use crate::kinds::commands::STATUS;
 use crate::safeguard::check_leaders;
+use crate::start::in_order;
 
 /// The most different errors in a cause.
 const MAX_ERRORS: usize = 3;
@@ -38,6 +40,8 @@ pub(super) struct NoLeader {
     failed: Vec<(Name, ViewError)>,
     /// False if the nodes that were not read may be running, and are enough for a majority of their own.
     pub(super) is_certain: bool,
+    /// Whether only replicas respond, and list no majority as alive. They may be cut off together with tidegate.
+    has_only_replicas: bool,
 }
 
 impl Availability {
@@ -54,14 +58,20 @@ impl Availability {
         let unproven: Vec<Name> = unproven.collect();
         match state.leaders.as_slice() {
             [] if !unproven.is_empty() => Self::Unproven(unproven),
-            [] => Self::NoLeader(NoLeader {
-                alive: responses.all.iter().map(Response::live_voters).fold(responding.len(), usize::max),
-                needed,
-                apart: apart(&responding),
-                reporters: responses.all.iter().map(|response| response.node.clone()).collect(),
-                failed: failed(),
-                is_certain: voters.saturating_sub(responses.all.len() + silent) < needed,
-            }),
+            [] => {
+                let alive = responses.all.iter().map(Response::live_voters).fold(responding.len(), usize::max);
+                let is_replica = |response: &Response<'_>| response.own_member().is_some_and(|own| own.read_only);
+                let has_only_replicas = alive < needed && responses.all.iter().all(is_replica);
+                Self::NoLeader(NoLeader {
+                    alive,
+                    needed,
+                    apart: apart(&responding),
+                    reporters: responses.all.iter().map(|response| response.node.clone()).collect(),
+                    failed: failed(),
+                    is_certain: !has_only_replicas && voters.saturating_sub(responses.all.len() + silent) < needed,
+                    has_only_replicas,
+                })
+            }
             [leader] => Self::Leader(leader.clone()),
             leaders => Self::Leaders(leaders.to_vec()),
         }
@@ -73,6 +83,18 @@ impl Availability {
             Self::Leader(leader) => Some(leader),
             _ => None,
         }
+    }
+
+    /// Returns whether the cluster has several voters and no leader, and a majority of them may have stopped.
+    pub(super) fn lacks_majority(&self, state: &ClusterState) -> bool {
+        let voters = state.size.for_election();
+        let runs = |node: &&NodeState| match &node.error {
+            Some(error) if !is_silent(error.kind) => error.kind != ViewErrorKind::ForeignCluster,
+            _ => node.is_alive(),
+        };
+        matches!(self, Self::NoLeader(_) | Self::Unknown(_))
+            && voters > 1
+            && state.voters().filter(runs).count() <= voters / 2
     }
 
     /// Returns the nodes that the [cause](Self::cause) is about.
@@ -95,6 +117,10 @@ impl Availability {
                 Some(kind) => format!("no node of {cluster} can be read: each {}", failure(kind)),
                 None => format!("no node of {cluster} can be read"),
             },
+            Self::NoLeader(NoLeader { has_only_replicas: true, failed, .. }) => {
+                let are_silent = failed.iter().all(|(_, error)| is_silent(error.kind));
+                format!("no voting node of {cluster} {}", if are_silent { "responds" } else { "can be read" })
+            }
             Self::NoLeader(round) if !round.is_certain => {
                 format!("{cluster} may accept no writes: the nodes that can be read have no leader")
             }
@@ -123,6 +149,11 @@ impl Availability {
                 format!("{} no majority of the voting members as followers.", with_verb(leaders, "list"))
             }
             Self::Unknown(failed) => format!("{}; it is unknown whether the cluster accepts writes.", errors(failed)),
+            Self::NoLeader(NoLeader { has_only_replicas: true, reporters, failed, .. }) => {
+                let errors = if failed.is_empty() { String::new() } else { format!("{}. ", errors(failed)) };
+                let replicas = list(reporters);
+                format!("{errors}Only replicas respond ({replicas}); it is unknown whether the cluster accepts writes.")
+            }
             Self::NoLeader(NoLeader { reporters, failed, apart, .. }) => {
                 let reporters = with_verb(reporters, "list");
                 let apart = if apart.is_empty() {
@@ -154,17 +185,26 @@ impl Availability {
         // A node that does not respond at all is the more likely cause of an outage.
         let silent = nodes_with(&is_silent);
         let foreign = nodes_with(&|kind| kind == ViewErrorKind::ForeignCluster);
+        let lacks_majority = self.lacks_majority(state);
+        let start = || {
+            if lacks_majority {
+                format!("Check the server on {}: {STATUS}, and check the network. {}", machines(&silent), in_order())
+            } else {
+                failure_remedy(ViewErrorKind::Refused, &silent)
+            }
+        };
         match failed.first() {
             Some(_) if !silent.is_empty() && !foreign.is_empty() => format!(
                 "If you have recovered this cluster on {}, keep the other nodes stopped, and list only the running ones in \
                  `nodes`. Otherwise: {}",
                 list(&foreign),
-                failure_remedy(ViewErrorKind::Refused, &silent)
+                start()
             ),
-            Some(_) if !silent.is_empty() => failure_remedy(ViewErrorKind::Refused, &silent),
+            Some(_) if !silent.is_empty() => start(),
             Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
             None if is_single_node => "Check the ClusterSize of the node, and the errors in its log.".to_owned(),
-            None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
+            None if lacks_majority => format!("{CHECK_MEMBERS} {}", in_order()),
+            None => CHECK_MEMBERS.to_owned(),
         }
     }
 }
@@ -172,7 +212,7 @@ impl Availability {
 /// Returns the nodes that do not list each other as alive. A node that is starting has not looked for its peers yet.
 fn apart(responding: &[&NodeState]) -> Vec<Name> {
     let started =
-        || responding.iter().filter(|node| !matches!(node.state.as_deref(), Some(STARTING | "DiscoverLeader")));
+        || responding.iter().filter(|node| node.state.as_deref().is_none_or(|state| !FIRST_STATES.contains(&state)));
     let misses = |node: &NodeState, other: &NodeState| node.unreached_peers.contains(&other.name);
     let apart = started().filter(|node| started().any(|other| misses(node, other) && misses(other, node)));
     apart.map(|node| node.name.clone()).collect()

@@ -19,6 +19,8 @@ pub struct ConsensusCheck {
     pub(super) node_faults: NodeFaults,
     /// The nodes that may have a fault, although this round does not prove one.
     pub(super) undecided: BTreeSet<Name>,
+    /// The nodes that are down since the leader had no room for them.
+    pub(super) surplus: BTreeSet<Name>,
     /// `None` while a node has a fault, which makes the views differ too. Only missing voters show despite a replica's fault.
     pub(super) cluster_fault: Option<ClusterFault>,
     /// The state of each member: from its own view if it has responded.
@@ -49,6 +51,12 @@ impl ConsensusCheck {
         let availability = Availability::of(&responses, state);
         let (mut node_faults, undecided) = node_faults(&responses, state, links);
         links.add_faults(node_faults.keys());
+        if matches!(availability, Availability::NoLeader(_)) {
+            // While the other nodes run, a node that finds none of them has a fault of its own.
+            let is_alone = availability.lacks_majority(state);
+            let waits = |fault: &&mut NodeFault| fault.seeks_leader() && (is_alone || **fault != NodeFault::SeedsOnly);
+            node_faults.values_mut().filter(waits).for_each(|fault| *fault = NodeFault::Waiting);
+        }
         node_faults.extend(lone_leader_fault(state));
         let lacks_members = responses.all.iter().all(|response| response.voters() < state.size.fewest().max(1));
         let expected = views.expected.map(|voters| voters as usize).or(lacks_members.then_some(state.size.voters));
@@ -61,6 +69,7 @@ impl ConsensusCheck {
             commits: Commits::None,
             node_faults,
             undecided,
+            surplus: BTreeSet::new(),
             cluster_fault,
             states: state.nodes.iter().flat_map(states).collect(),
             lacks_members,
@@ -109,7 +118,7 @@ impl ConsensusCheck {
 
     /// Returns the nodes that an outage is about.
     pub(super) fn outage_nodes(&self) -> Vec<Name> {
-        self.commits.stop().map_or_else(|| self.availability.nodes(), |stop| stop.nodes.clone())
+        self.commits.stop().map_or_else(|| self.availability.nodes(), |stop| [&stop.nodes[..], &stop.down].concat())
     }
 
     /// Returns the nodes that an issue of the whole cluster is about. The first fault of a node hides one of the cluster.
@@ -117,8 +126,13 @@ impl ConsensusCheck {
         match &self.cluster_fault {
             Some(ClusterFault::Leaders(nodes) | ClusterFault::Voters { reporters: nodes, .. }) => nodes.clone(),
             Some(ClusterFault::Differ { groups, .. }) => groups.concat(),
-            None => self.node_faults.keys().take(1).cloned().collect(),
+            None => self.first_fault().map(|(node, _)| node.clone()).into_iter().collect(),
         }
+    }
+
+    /// Returns the fault that stands for all. A node that only waits for a leader comes last.
+    pub(super) fn first_fault(&self) -> Option<(&Name, &NodeFault)> {
+        self.node_faults.iter().min_by_key(|(_, fault)| **fault == NodeFault::Waiting)
     }
 
     /// Describes a node without a fault; `None` if the round shows nothing about it.

@@ -3,10 +3,10 @@
 //! A leader keeps its role while its disk hangs. On an idle cluster, the fault becomes visible only after a client has
 //! tried to write.
 
-use tidegate_event::Name;
-use tidegate_event::internal::host;
+use tidegate_event::{Name, ViewErrorKind};
 
-use super::words::{list, with_verb};
+use super::fault::failure_remedy;
+use super::words::{list, machines, with_verb};
 use crate::figure::elapsed;
 
 /// What the positions of a round show about commits.
@@ -25,6 +25,8 @@ pub(super) enum Commits {
 pub(super) struct Stop {
     /// The nodes that it waits for: the leader, or else followers.
     pub(super) nodes: Vec<Name>,
+    /// The voting nodes that are down, and so cannot take their place.
+    pub(super) down: Vec<Name>,
     pub(super) cause: StopCause,
     /// How long it has waited, in milliseconds.
     pub(super) waited: i64,
@@ -59,11 +61,21 @@ impl Stop {
             StopCause::Replication => format!("replication to {nodes} has stopped"),
             StopCause::Leader => format!("its leader {nodes} does not complete them"),
         };
-        format!("{cluster} commits no writes: {cause}")
+        let down = self.down_nodes().map(|down| format!(", and {down}"));
+        format!("{cluster} commits no writes: {cause}{}", down.unwrap_or_default())
     }
 
     /// Describes the observations.
     pub(super) fn cause(&self) -> String {
+        self.wait() + &self.down_nodes().map(|down| format!(" In addition, {down}.")).unwrap_or_default()
+    }
+
+    fn down_nodes(&self) -> Option<String> {
+        let verb = if self.down.len() == 1 { "is" } else { "are" };
+        (!self.down.is_empty()).then(|| format!("{} {verb} down", list(&self.down)))
+    }
+
+    fn wait(&self) -> String {
         let waited = format!("A write has waited for at least {}, without any commit.", elapsed(self.waited));
         match self.cause {
             StopCause::LeaderWriter => {
@@ -84,20 +96,27 @@ impl Stop {
     /// Returns the next step.
     pub(super) fn remedy(&self, is_single_node: bool) -> String {
         let disks = check_disks(&self.nodes);
+        let start = match self.down.as_slice() {
+            [] => String::new(),
+            down => format!(" {}", failure_remedy(ViewErrorKind::Refused, down)),
+        };
         match self.cause {
             _ if is_single_node => format!("{disks} If it does not recover, restart KurrentDB."),
-            StopCause::LeaderWriter | StopCause::Leader => {
+            StopCause::LeaderWriter | StopCause::Leader if self.down.is_empty() => {
                 format!("{disks} If it does not recover, stop KurrentDB there, so that another node leads.")
             }
-            StopCause::FollowerWriters => format!("{disks} Writes continue when a majority of the nodes can flush."),
-            StopCause::Replication => format!("{disks} Then check the replication port (1112) of the leader."),
+            StopCause::LeaderWriter | StopCause::Leader => format!(
+                "{disks}{start} If the leader does not recover, stop it once the other nodes run, so that one of them leads."
+            ),
+            StopCause::FollowerWriters => {
+                format!("{disks}{start} Writes continue when a majority of the nodes can flush.")
+            }
+            StopCause::Replication => format!("{disks} Then check the replication port (1112) of the leader.{start}"),
         }
     }
 }
 
 /// Returns the first step for nodes whose disks may hang.
 pub(super) fn check_disks(nodes: &[Name]) -> String {
-    let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
-    machines.dedup();
-    format!("On {}, check the disk: `iostat -x 1 5`; `sudo dmesg -T`.", list(&machines))
+    format!("On {}, check the disk: `iostat -x 1 5`; `sudo dmesg -T`.", machines(nodes))
 }

@@ -78,7 +78,7 @@ impl Edits {
 }
 
 /// Returns the sentence on how to close the issue of a node that will not return.
-pub(super) fn if_retired(node: &NodeState, state: &ClusterState) -> Option<String> {
+pub(super) fn if_retired(node: &NodeState, is_surplus: bool, state: &ClusterState) -> Option<String> {
     let name = &node.name;
     if node.is_read_only && node.is_down() {
         return Some(if node.names().any(|name| state.setup.returned.contains(name)) {
@@ -94,8 +94,9 @@ pub(super) fn if_retired(node: &NodeState, state: &ClusterState) -> Option<Strin
     let is_listed = state.setup.configured.contains(name);
     let is_complete = state.voters().filter(|voter| voter.is_alive()).count() >= state.size.for_stop_check();
     let delete = if is_listed { format!("delete {name} from `nodes`, ") } else { String::new() };
-    Some(if is_listed && is_complete {
-        format!("If it was retired, {delete}and reload.")
+    Some(if is_complete || is_surplus {
+        // The leader would shut a new node down too.
+        is_listed.then(|| format!("If it was retired, {delete}and reload."))?
     } else if state.size.for_stop_check() <= 3 {
         // A smaller cluster would survive no failure.
         "If it was retired, add a new node in its place, and keep `expected_nodes`.".to_owned()

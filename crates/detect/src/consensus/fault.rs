@@ -4,13 +4,18 @@ use tidegate_event::internal::host;
 use tidegate_event::{Name, ViewError, ViewErrorKind};
 
 use super::commits::check_disks;
-use super::words::{list, with_verb};
+use super::words::{list, machines, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
 use crate::remedy::plain_name;
+use crate::start::{START_IT, START_ON};
 
 /// The first state of a node. It lasts for minutes with a large database.
 pub(super) const STARTING: &str = "Initializing";
+/// The states in which a node has not looked for its peers yet.
+pub(super) const FIRST_STATES: [&str; 2] = [STARTING, "DiscoverLeader"];
+pub(super) const CHECK_MEMBERS: &str =
+    "Check that more than half of the voting members run, and the network between them.";
 
 /// A problem of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +58,10 @@ pub(super) enum NodeFault {
     Leaderless {
         state: Name,
     },
+    /// It runs, in a cluster without a leader.
+    Waiting,
+    /// It has had another fault, and has only just begun to look for the leader.
+    Joining,
     /// It is the leader in its own view, which has no majority.
     FalseLeader,
     /// It stays the leader, but lists no majority as its followers.
@@ -101,6 +110,22 @@ impl NodeFault {
         matches!(self, Self::Unreadable { is_down: true, .. })
     }
 
+    /// Returns whether the node may have stopped.
+    pub(super) fn is_silent(&self) -> bool {
+        match self {
+            Self::Unreadable { error, .. } => is_silent(error.kind),
+            other => matches!(other, Self::Dead { .. } | Self::Missing),
+        }
+    }
+
+    /// Returns whether the node has opened its database, but follows no leader.
+    pub(super) fn seeks_leader(&self) -> bool {
+        match self {
+            Self::Unsettled { state } => ![STARTING, "ShuttingDown", "Shutdown"].contains(&&**state),
+            other => matches!(other, Self::Leaderless { .. } | Self::SeedsOnly),
+        }
+    }
+
     /// Describes the fault in a few words.
     pub(super) fn headline(&self, node: &Name) -> String {
         match self {
@@ -120,6 +145,8 @@ impl NodeFault {
             Self::Unsettled { state } if &**state == STARTING => format!("node {node} is still starting"),
             Self::Unsettled { state } => format!("node {node} is stuck in state {state}"),
             Self::Leaderless { .. } => format!("node {node} does not see the leader"),
+            Self::Waiting => format!("node {node} is waiting for a leader"),
+            Self::Joining => format!("node {node} is joining the cluster"),
             Self::FalseLeader => format!("node {node} acts as a second leader"),
             Self::NoMajority { .. } => format!("node {node} leads without showing a majority"),
             Self::NotInOwnView => format!("node {node} does not list itself"),
@@ -159,6 +186,8 @@ impl NodeFault {
             }
             Self::Unsettled { state } => format!("{node} is in state {state}, which usually lasts for seconds."),
             Self::Leaderless { state } => format!("{node} is in state {state}, but follows no leader with a majority."),
+            Self::Waiting => format!("{node} is running, but no node leads a majority."),
+            Self::Joining => format!("{node} is running, and does not follow the leader yet."),
             Self::FalseLeader => format!("{node} lists itself as leader, but the majority follows another node."),
             Self::NoMajority { unreached, .. } => {
                 let unreached = if unreached.is_empty() {
@@ -190,11 +219,13 @@ impl NodeFault {
         let machine = host(&name);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
-            Self::Missing => format!("Start the node on {machine}."),
+            Self::Missing => format!("{START_ON}{machine}."),
             Self::Surplus { .. } => format!(
                 "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \
                  nodes."
             ),
+            Self::Waiting => CHECK_MEMBERS.to_owned(),
+            Self::Joining => "Wait: a node usually joins within seconds.".to_owned(),
             Self::NoMajority { remedy, .. } => remedy.clone(),
             Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
                 "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
@@ -288,9 +319,7 @@ pub(super) fn failure(kind: ViewErrorKind) -> &'static str {
 
 /// Returns the next step for nodes whose requests fail.
 pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
-    let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
-    machines.dedup();
-    let machines = list(&machines);
+    let machines = machines(nodes);
     match kind {
         ViewErrorKind::Tls => format!("Check the certificate of {}, and `ca_file` of the source.", list(nodes)),
         ViewErrorKind::Unauthorized => {
@@ -300,8 +329,6 @@ pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
             format!("Check which program listens at {}, and correct `nodes` of the source.", list(nodes))
         }
         ViewErrorKind::Unavailable => format!("Read the errors on {machines}: {ERRORS}"),
-        _ => {
-            format!("Check the server on {machines}: {STATUS}. Start it if it has stopped, or check the network.")
-        }
+        _ => format!("Check the server on {machines}: {STATUS}. {START_IT}"),
     }
 }

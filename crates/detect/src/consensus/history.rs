@@ -15,7 +15,7 @@ use crate::ClusterRound;
 use crate::clock::to_ms;
 use crate::cluster::{LEADER_PROOF, samples};
 use crate::resources::State;
-use crate::sequence::Span;
+use crate::sequence::{Sequence, Span};
 
 /// After this time without a start, a node has left its crash loop.
 const LONGEST_CRASH: i64 = 60_000;
@@ -39,6 +39,8 @@ pub(super) struct History {
     unproven_since: Option<i64>,
     /// The number of recent starts of each node that has any, and the time of the last one.
     starts: BTreeMap<Name, (u32, i64)>,
+    /// The nodes with a fault in the last round, each with the rounds in which it has looked for the leader since.
+    joining: BTreeMap<Name, Sequence>,
 }
 
 /// A round in the light of the earlier ones.
@@ -60,10 +62,12 @@ impl State for History {
         self.links = Links::default();
         self.outage.reset();
         self.unproven_since = None;
+        self.joining.clear();
     }
 
     fn rewind(&mut self, step: i64) {
         self.outage.rewind(step);
+        self.joining.values_mut().for_each(Sequence::end);
         let starts = self.starts.values_mut().map(|(_, at)| at);
         self.outage_at.iter_mut().chain(&mut self.unproven_since).chain(starts).for_each(|at| *at += step);
     }
@@ -96,6 +100,8 @@ impl History {
         let restarted = self.add_starts(state, at);
         self.name_crash_loops(&mut check, at);
         self.surplus.explain(&mut check.node_faults, state);
+        check.surplus.clone_from(&self.surplus.nodes);
+        self.excuse_joining(&mut check, &restarted, at, to_open);
         let has_leader = check.leader().is_some();
         // Only a source that sends the state can prove a leader.
         let is_unproven = !round.is_derived && matches!(check.availability, Availability::Unproven(_));
@@ -135,6 +141,22 @@ impl History {
             }
         }
         restarted
+    }
+
+    /// Gives a node that returns as much time to join as a new issue would.
+    fn excuse_joining(&mut self, check: &mut ConsensusCheck, restarted: &[Name], at: i64, to_open: Span) {
+        let mut before = std::mem::take(&mut self.joining);
+        before.extend(restarted.iter().map(|node| (node.clone(), Sequence::default())));
+        for (node, fault) in &mut check.node_faults {
+            if !fault.seeks_leader() {
+                self.joining.insert(node.clone(), Sequence::default());
+            } else if let Some(mut rounds) = before.remove(node)
+                && !rounds.extend(at, to_open)
+            {
+                *fault = NodeFault::Joining;
+                self.joining.insert(node.clone(), rounds);
+            }
+        }
     }
 
     /// Replaces the faults of nodes in a crash loop, which change every few seconds.

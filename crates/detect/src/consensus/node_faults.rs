@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::{ClusterState, Member, MemberRole, Name, NodeState, Presence, View, ViewErrorKind};
 
-use super::fault::NodeFault;
+use super::fault::{FIRST_STATES, NodeFault};
 use super::links::Links;
 use crate::cluster::responses::{Response, Responses, reported};
 
@@ -43,12 +43,13 @@ pub(super) fn node_faults(
 
 /// Returns the fault that the view of a node shows about the node itself.
 fn own_fault(response: &Response<'_>, leader: Option<&Name>) -> Option<NodeFault> {
-    if has_only_seeds(response.view) {
+    let is_starting = response.own_member().is_some_and(|own| FIRST_STATES.contains(&&*own.state));
+    if has_only_seeds(response.view) && !is_starting {
         return Some(NodeFault::SeedsOnly);
     }
     let Some(own) = response.own_member() else { return Some(NodeFault::NotInOwnView) };
     let state = own.state.clone();
-    if !is_settled(own) {
+    if !is_member(own.role) {
         return Some(NodeFault::Unsettled { state });
     }
     let sees_leader = response.leaders().any(|seen| leader.is_none_or(|leader| leader == seen));
@@ -113,6 +114,15 @@ fn add_unreadable(
     for (node, error) in &responses.failed {
         let dead_for = listing_as_dead(witnesses, node);
         let alive_for = alive.get(*node).cloned().unwrap_or_default();
+        // It accepts the password once it has copied that part of the log.
+        let is_copying = |copier: &&NodeState| state.is_behind(copier) && !alive_for.is_empty();
+        if error.kind == ViewErrorKind::Unauthorized
+            && let Some(copier) = state.node(node).filter(is_copying)
+        {
+            let unsettled = copier.state.clone().filter(|_| !copier.role.is_some_and(is_member));
+            faults.extend(unsettled.map(|state| ((*node).clone(), NodeFault::Unsettled { state })));
+            continue;
+        }
         // A node that no view lists may be a member under another name.
         let is_confirmed = state.node(node).is_some_and(NodeState::is_down)
             || !dead_for.is_empty()
@@ -125,7 +135,7 @@ fn add_unreadable(
 /// Adds the members that only the views of other nodes describe.
 fn add_unpolled(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>, state: &ClusterState) {
     let members = witnesses.iter().flat_map(|witness| &witness.view.members);
-    for member in members.filter(|member| member.alive && !is_settled(member)) {
+    for member in members.filter(|member| member.alive && !is_member(member.role)) {
         let is_alone = witnesses.iter().all(|witness| witness.view.members.len() == 1);
         if !is_alone && !responses.is_polled(&member.node) {
             faults.insert(member.node.clone(), NodeFault::Unsettled { state: member.state.clone() });
@@ -153,6 +163,7 @@ fn has_only_seeds(view: &View) -> bool {
     view.members.is_empty() || (view.seeds > 0 && view.members.iter().all(is_own) && !is_leading)
 }
 
-fn is_settled(member: &Member) -> bool {
-    matches!(member.role, MemberRole::Leader | MemberRole::Follower | MemberRole::CatchingUp)
+/// Returns whether a node with this role has joined its cluster.
+pub(crate) fn is_member(role: MemberRole) -> bool {
+    matches!(role, MemberRole::Leader | MemberRole::Follower | MemberRole::CatchingUp)
 }

@@ -71,5 +71,7 @@ pub(super) fn commits(state: &ClusterState, leader: &Name, limit: i64) -> Commit
     } else {
         StopCause::Replication
     };
-    Commits::Stopped(Stop { nodes, cause, waited })
+    let down = state.voters().filter(|node| node.is_down() && !nodes.contains(&node.name));
+    let down = down.map(|node| node.name.clone()).collect();
+    Commits::Stopped(Stop { nodes, down, cause, waited })
 }

@@ -1,6 +1,7 @@
 //! Names and lists in the texts of alerts.
 
 use tidegate_event::Name;
+use tidegate_event::internal::host;
 
 use crate::remedy::plain_name;
 
@@ -18,6 +19,13 @@ pub(crate) fn list(names: &[Name]) -> String {
         [first @ .., last] => format!("{} and {last}", first.join(", ")),
     };
     plain_name(&text)
+}
+
+/// Joins the hosts of nodes.
+pub(super) fn machines(nodes: &[Name]) -> String {
+    let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
+    machines.dedup();
+    list(&machines)
 }
 
 /// Returns the names with a verb that takes an `s` in the singular: `a lists`, `a and b list`.

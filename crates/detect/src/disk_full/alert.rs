@@ -9,7 +9,7 @@ use super::volume::Estimate;
 use super::{CHUNK, DiskFullSoonBuilder};
 use crate::clock::to_ms;
 use crate::figure::{disk, duration};
-use crate::remedy::Target;
+use crate::remedy::{SCAVENGE_ROOM, Target, WriteRemedy, if_database_volume};
 use crate::{Condition, IssueDetails};
 
 const MINUTE: f64 = 60_000.0;
@@ -39,23 +39,27 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
     } else {
         String::new()
     };
+    let without_room: Option<WriteRemedy> =
+        (estimate.size - estimate.used < SCAVENGE_ROOM).then_some(|target| free_space(target, None));
     Condition::Met(IssueDetails {
         severity: estimate.severity,
         summary,
         cause: cause + &closes,
-        remedy: settings.common.remedy.text_for(resource),
+        remedy: settings.common.remedy.for_cause(resource, without_room),
         evidence: evidence(estimate, settings.open()),
     })
 }
 
 pub(super) fn remedy(target: &Target<'_>) -> String {
+    free_space(target, Some(&target.scavenge()))
+}
+
+fn free_space(target: &Target<'_>, scavenge: Option<&str>) -> String {
     let volume = target.part().map(|volume| format!(" {volume}")).unwrap_or_default();
     format!(
-        "Find what fills the disk on {} (`du -xhd1{volume}`). Remove unneeded data, or move to a larger disk. If the \
-         database is on this volume, KurrentDB exits when less than 256 MiB are free, so start a scavenge while there is \
-         room for it: `{}`",
+        "Find what fills the disk on {} (`du -xhd1{volume}`). Remove unneeded data, or move to a larger disk. {}",
         target.node(),
-        target.scavenge()
+        if_database_volume(scavenge)
     )
 }
 

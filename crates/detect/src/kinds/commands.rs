@@ -9,16 +9,17 @@ use tidegate_event::internal::{Kind, Pod, nodes};
 use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
 
 use super::payloads::Deployment;
-use crate::remedy::shell_word;
+use crate::remedy::{shell_word, with_period};
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
 pub(crate) const ERRORS: &str =
-    "`journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`";
-pub(crate) const STATUS: &str = "`systemctl status kurrentdb eventstore`";
-pub(crate) const START: &str = "`systemctl start kurrentdb || systemctl start eventstore`";
+    "`sudo journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`";
+pub(crate) const STATUS: &str = "`sudo systemctl status kurrentdb eventstore`";
+pub(crate) const START: &str = "`sudo systemctl start kurrentdb || sudo systemctl start eventstore`";
 pub(crate) const RECOVERY: &str = "\"Recover a cluster\" (`tidegate guide recover-a-cluster`)";
 /// The part of [`ERRORS`] that prints the log. It has no closing backtick.
-const LOG: &str = "`journalctl -u kurrentdb -u eventstore -n 5000";
+const LOG: &str = "`sudo journalctl -u kurrentdb -u eventstore -n 5000";
+const CURL: &str = "`curl -u admin";
 
 /// The platforms, by cluster.
 #[derive(Debug, Clone, Default)]
@@ -35,7 +36,7 @@ impl Platforms {
     #[inline]
     pub(crate) fn observe(&mut self, sample: &Sample) {
         if let Some(deployment) = sample.payload() {
-            self.0.entry(sample.resource.cluster.clone()).or_default().deployment = *deployment;
+            self.0.entry(sample.resource.cluster.clone()).or_default().deployment.clone_from(deployment);
         }
     }
 
@@ -57,10 +58,16 @@ impl Platforms {
         let platform = self.0.get(&issue.resource().cluster).filter(|_| Kind::of(issue).is_some())?;
         let mut text = remedy.to_owned();
         for (general, own) in [LOG, STATUS, START].into_iter().zip(platform.commands(issue).into_iter().flatten()) {
-            text = text.replace(general, &own);
+            // An issue that an earlier version has opened has the command without `sudo`.
+            text = text.replace(general, &own).replace(&general.replace("sudo ", ""), &own);
+        }
+        if let Some(file) = platform.deployment.ca_file.as_deref().filter(|_| text.contains(CURL)) {
+            // Often only root and the agent can read the file.
+            let curl = format!("`sudo curl --cacert {} -u admin", shell_word(file));
+            text = format!("{} Run curl on the agent's machine.", with_period(&text.replace(CURL, &curl)));
         }
         if platform.deployment.uses_token {
-            text = text.replace("curl -u admin", "curl --oauth2-bearer \"$ADMIN_TOKEN\"");
+            text = text.replace(" -u admin -f", " --oauth2-bearer \"$ADMIN_TOKEN\" -f");
         }
         (text != remedy).then(|| text.into())
     }
@@ -91,9 +98,9 @@ impl Platform {
             _ => {
                 let service = self.service?;
                 [
-                    format!("`journalctl -u {service} -n 5000"),
-                    format!("`systemctl status {service}`"),
-                    format!("`systemctl start {service}`"),
+                    format!("`sudo journalctl -u {service} -n 5000"),
+                    format!("`sudo systemctl status {service}`"),
+                    format!("`sudo systemctl start {service}`"),
                 ]
             }
         })
@@ -122,7 +129,7 @@ mod tests {
         platforms.observe(&Sample::carrying(
             Deployment::METRIC,
             cluster(),
-            Deployment { runs_on, uses_token: false },
+            Deployment { runs_on, ..Deployment::default() },
             at(0),
         ));
         let member = |version: &&str| Member {
@@ -147,10 +154,24 @@ mod tests {
     fn service_follows_the_version() {
         assert_eq!(
             adapted("systemd", &["24.10.14"], "a", ERRORS),
-            "`journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`"
+            "`sudo journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'`"
         );
-        assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "`systemctl start kurrentdb`");
+        assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "`sudo systemctl start kurrentdb`");
         assert_eq!(adapted("systemd", &["24.10.14", "26.1.0"], "a", STATUS), STATUS);
+    }
+
+    #[test]
+    fn curl_gets_the_ca_file() {
+        let mut platforms = Platforms::default();
+        let deployment = Deployment { runs_on: "systemd", uses_token: true, ca_file: Some("/etc/my ca.crt".into()) };
+        platforms.observe(&Sample::carrying(Deployment::METRIC, cluster(), deployment, at(0)));
+        assert_eq!(
+            platforms.adapt(&IssueKey::new("scavenge-failed", node("a")), "Run `curl -u admin -f URL`").as_deref(),
+            Some(
+                "Run `sudo curl --cacert '/etc/my ca.crt' --oauth2-bearer \"$ADMIN_TOKEN\" -f URL`. Run curl on the agent's \
+                 machine."
+            )
+        );
     }
 
     #[test]

@@ -1,11 +1,10 @@
-//! The sentences that explain an issue of a KurrentDB node: the reason in its log, the maintenance that runs there, and the
-//! effect of its license.
+//! The sentences that explain an issue of a KurrentDB node: the maintenance that runs there, and the effect of its license.
 
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Kind, saved, share_node};
-use tidegate_event::{ClusterState, IssueEvent, IssueKey, Resource, Sample};
+use tidegate_event::internal::{Kind, share_node};
+use tidegate_event::{ClusterState, IssueKey, Resource, Sample};
 
 use super::metrics::MAINTENANCE;
 
@@ -42,15 +41,10 @@ impl Notes {
         self.tasks.retain(|_, at| (now - *at).abs() <= KEEP);
     }
 
-    /// Returns the sentences for an issue, each with a leading space. `open`: the issues whose problem exists.
-    pub(crate) fn of<'a>(
-        &self,
-        issue: &IssueKey,
-        cluster: Option<&ClusterState>,
-        open: impl Iterator<Item = &'a IssueEvent>,
-    ) -> String {
-        let Some(kind) = Kind::of(issue) else { return String::new() };
-        let mut notes = logged_reason(kind, issue, open).unwrap_or_default();
+    /// Returns the sentences for an issue, each with a leading space.
+    pub(crate) fn of(&self, issue: &IssueKey, cluster: Option<&ClusterState>) -> String {
+        let mut notes = String::new();
+        let Some(kind) = Kind::of(issue) else { return notes };
         if kind.mentions_maintenance {
             let tasks = self.tasks.keys().filter(|(node, _)| share_node(issue, &IssueKey::new("", node.clone())));
             notes.extend(tasks.filter_map(|(on, task)| Some(format!(" {task} was running on {}.", on.node.as_ref()?))));
@@ -72,15 +66,4 @@ fn needs_license(cluster: &ClusterState) -> bool {
 fn release_line(version: &str) -> Option<(u32, u32)> {
     let mut numbers = version.split('.').map(|number| number.parse().ok());
     numbers.next()?.zip(numbers.next()?)
-}
-
-/// Returns a sentence from the latest of the `open` issues that explains `issue`.
-fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &'a IssueEvent>) -> Option<String> {
-    if kind.explained_by.is_empty() {
-        return None;
-    }
-    let logged = open.filter(|other| kind.explained_by.contains(&&**other.key.kind()));
-    let latest = logged.filter(|other| share_node(issue, &other.key)).max_by_key(|other| other.at)?;
-    let reason = saved(&latest.key).reason.as_deref().unwrap_or(&latest.cause);
-    Some(format!(" {}: {}.", crate::compose::reported(latest).summary, reason.trim_end_matches('.')))
 }

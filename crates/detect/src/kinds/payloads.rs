@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 /// The facts that select the commands in the remedies for a cluster.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Deployment {
     /// The name of the platform, as in the configuration.
     pub runs_on: &'static str,
     /// Whether requests have a bearer token.
     pub uses_token: bool,
+    /// The absolute path of the CA certificate, on the agent's machine.
+    pub ca_file: Option<String>,
 }
 
 impl Deployment {

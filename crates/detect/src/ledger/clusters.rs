@@ -10,7 +10,7 @@ use super::Ledger;
 use crate::consensus::Impact;
 use crate::invocation::Invocation;
 use crate::log::LINES;
-use crate::{ClusterRound, IssueDetails, NodeFatal, PendingIssue, safeguard};
+use crate::{ClusterRound, EventsLost, IssueDetails, NodeFatal, PendingIssue, safeguard};
 
 impl Ledger {
     /// Records a gossip round. It includes [`observe_gossip`](Self::observe_gossip).
@@ -25,6 +25,8 @@ impl Ledger {
         let has_new_advice = before.as_ref().is_some_and(|before| safeguard::has_changed(before, &round.state));
         if before.is_none() || has_new_advice {
             let own = self.open().map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
+            // The detector of a loss of events writes that advice itself, and its finding follows.
+            let own = own.filter(|key| **key.kind() != *EventsLost::KIND);
             keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
         }
         let at = round.views.at;
@@ -65,7 +67,7 @@ impl Ledger {
     #[doc(hidden)]
     pub fn complete_pending(&self, kind: &Name, pending: &mut PendingIssue) {
         let key = IssueKey::new(kind.clone(), pending.resource.clone());
-        pending.remedy = self.composer.pending_remedy(&key, pending.remedy.take());
+        pending.remedy = self.composer.pending_remedy(&key, pending.remedy.take(), self.present());
     }
 
     /// Removes the last state of a cluster. Has no effect for a node or a part.

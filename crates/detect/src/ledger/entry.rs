@@ -1,11 +1,12 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{ProblemTimes, has_same_counts, has_same_wording, map_times, saved};
+use tidegate_event::internal::{Circumstances, ProblemTimes, has_same_counts, has_same_wording, map_times, saved};
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
 use crate::compose::{Phase, Report};
 use crate::consensus::SetupWarning;
 use crate::kinds::title;
 use crate::ledger::content::Content;
+use crate::lenders::can_lend;
 use crate::{Condition, Finding};
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
@@ -103,6 +104,22 @@ impl Entry {
 
     /// Returns whether a change must not wait for the update interval.
     pub(super) fn is_urgent(&self, content: &Content) -> bool {
+        self.has_urgent_news(content) || content.saved.circumstances != saved(&self.last.key).circumstances
+    }
+
+    /// Returns whether the last finding differs from the one `before` by a remark at most, which is not yet sent.
+    pub(super) fn has_only_remarks_since(&self, before: &Report) -> bool {
+        let (new, old) = (&self.report, before);
+        let is_comeback = new.saved.circumstances.comeback != old.saved.circumstances.comeback;
+        let has_pending_remark = self.pending.as_ref().is_some_and(|pending| pending.saved.before_remark.is_some());
+        // Each further log line changes the evidence.
+        old.phase == Phase::Present
+            && new.details.evidence == old.details.evidence
+            && (is_comeback || (has_pending_remark && new.details == old.details))
+    }
+
+    /// Like [`is_urgent`](Self::is_urgent), but a remark does not count.
+    pub(super) fn has_urgent_news(&self, content: &Content) -> bool {
         let was_within_limit = saved(&self.last.key).within_limit;
         let shows_recovery = content.saved.within_limit && !self.has_recovered;
         let has_returned = was_within_limit && !content.saved.within_limit;
@@ -113,13 +130,16 @@ impl Entry {
             || new.node_address != last.node_address
             || new.raised != last.raised
             || new.incident != last.incident;
+        // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
+        let has_borrowed = content.remedy != self.last.remedy && new.notes != last.notes;
+        let lenders = if has_borrowed { new.circumstances.lenders } else { last.circumstances.lenders };
         content.severity != self.last.severity
             || content.stale != self.last.stale
             || shows_recovery
             || has_returned
             || new.catching_up != last.catching_up
             || has_other_labels
-            || new.circumstances != last.circumstances
+            || Circumstances { lenders, ..new.circumstances }.has_news_since(last.circumstances)
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }
 
@@ -165,15 +185,17 @@ impl Entry {
     pub(super) fn is_due(&self, now: DateTime<Utc>, interval: TimeDelta) -> bool {
         let interval = if self.is_reworded() { interval.min(REWORDED_INTERVAL) } else { interval };
         now.signed_duration_since(self.emitted_at).abs() >= interval
+            || self.pending.as_ref().is_some_and(|pending| self.is_urgent(pending))
     }
 
     /// Returns whether the delayed update describes another problem than the last event.
     fn is_reworded(&self) -> bool {
         let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.saved.within_limit;
         let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
-        // The remedy of a setup warning is an exact edit.
-        let has_other_edit = pending.remedy != self.last.remedy
-            && SetupWarning::is_issue(self.last.key.kind(), self.last.key.resource());
+        // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
+        let key = &self.last.key;
+        let has_other_edit =
+            pending.remedy != self.last.remedy && (SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key));
         !has_same_wording(&self.last.summary, &pending.summary) || has_other_edit
     }
 }

@@ -5,18 +5,14 @@
 use tidegate_event::{LogRecord, Severity};
 
 use super::plugin::{Failure, Plugin, Sign};
-use super::{LoggedIssue, is_interrupted};
-
-/// The first words of a line that each start logs, from 25.0 and before.
-const STARTS: [&str; 2] = ["DB VERSION:", "ES VERSION:"];
-/// The most that the clocks of the node and the agent may differ, in seconds.
-const SKEW: f64 = 5.0;
+use super::{LoggedIssue, is_interrupted, is_start};
 
 pub(super) const PLUGIN: Plugin = Plugin {
     kind: "auto-scavenge-failed",
     severity: Severity::Warning,
     remedy: "Read the exception in the log, then restart the node. In a cluster, first run \
-             `tidegate health --ok-to-stop NODE`. Until the restart, start scavenges by hand.",
+             `tidegate health --ok-to-stop NODE`. Until the restart, start scavenges by hand. \
+             Each needs at least 1 GiB free on each node, and no running backup.",
     failure,
     retry: |_| None,
     recovery,
@@ -31,11 +27,8 @@ fn failure(record: &LogRecord, _is_open: bool) -> Option<Failure> {
 
 fn recovery(sign: Sign<'_>, issue: &mut LoggedIssue) -> Option<&'static str> {
     let has_restarted = match sign {
-        Sign::Line(line) => STARTS.iter().any(|start| line.message.contains(start)),
-        Sign::UpTime(sample) => {
-            let since_failure = sample.at.timestamp_millis() - issue.last.or(issue.opened_before_start)?;
-            sample.value() + SKEW < since_failure as f64 / 1_000.0
-        }
+        Sign::Line(line) => is_start(line),
+        Sign::UpTime(sample) => issue.has_started_since(sample),
     };
     has_restarted.then_some("The node has restarted, and with it auto-scavenge.")
 }

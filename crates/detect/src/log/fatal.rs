@@ -3,18 +3,21 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
-use super::outage::{Outages, Problem, Settings, outage_detector};
+use super::OUT_OF_MEMORY;
+use super::comeback::Aftermath;
+use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
 use super::shutdown::Shutdowns;
-use crate::kinds::commands::STATUS;
-use crate::remedy::NEW_LICENSE;
+use crate::kinds::commands::{RECOVERY, STATUS};
+use crate::remedy::{NEW_LICENSE, Target, WriteRemedy, replace_data};
 use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
 const EXIT: &str = "Exiting with exit code: ";
-const KEEP_EVENTS: &str = "Do not raise `MaxTruncation` yet: the node may have the last copy of lost events. Follow \"Recover a \
-                           cluster\" (`tidegate guide recover-a-cluster`).";
-const FREE_SPACE: &str = "Free space on the node's full volume (`df -h`), or enlarge it. Delete no files of the database. Then \
-                          start the node if it has stopped.";
+const DAMAGED_CHUNK: &str = "A chunk failed its verification, and the node logged a fatal error";
+const FULL_DISK: &str = "The disk was full, and the node logged a fatal error";
+const TOO_MANY_EVENTS: &str = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
+/// The start of the line about a chunk whose hash is wrong.
+const VERIFICATION: &str = "Verification of chunk";
 
 /// The `node-fatal` detector: finds fatal errors in the log of a node.
 ///
@@ -23,6 +26,7 @@ const FREE_SPACE: &str = "Free space on the node's full volume (`df -h`), or enl
 /// - **Closes** when the node is running, 10 minutes after the last such line. Its log, its up time and its
 ///   gossip show that it is running. If it crashes at each start, the issue stays open. A silent node may be down, so
 ///   silence never closes the issue. After missing data or a restart of tidegate, the 10 minutes begin again.
+/// - **Reports that the node is back** once a new process has been a member for 30 s, except after a failed verification.
 /// - **Unknown** after 5 minutes without a sign of the node.
 /// - **Severity**: critical.
 ///
@@ -41,7 +45,7 @@ pub struct NodeFatalBuilder {
     settings: Settings,
 }
 
-outage_detector!(NodeFatal, NodeFatalBuilder, "fatal error", problem, shutdowns);
+outage_detector!(NodeFatal, NodeFatalBuilder, "fatal error", aftermath, problem, shutdowns);
 
 impl NodeFatal {
     /// The kind of issue.
@@ -52,8 +56,8 @@ impl NodeFatal {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Check whether {node} is running again ({STATUS}). Then read the exception and the log \
-                 lines before it."
+                "Check whether {node} is running again ({STATUS}). Read the exception and the log lines before it, \
+                 and remove the cause. Then start the node if it has stopped."
             )
         });
         NodeFatalBuilder { settings }
@@ -63,30 +67,54 @@ impl NodeFatal {
 fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     shutdowns.observe(record);
     let exits = record.message.strip_prefix(EXIT).is_some_and(|code| !code.starts_with('0'));
-    if record.message.starts_with("Shutting down due to licensing error") {
-        return Some(Problem {
-            severity: Severity::Critical,
-            summary: "License error",
-            cause: "The node shut down because of its license",
-            remedy: Some(NEW_LICENSE),
-            repeats: false,
-        });
-    }
-    let is_fatal = exits || record.level == Some(LogLevel::Fatal);
-    if !is_fatal || shutdowns.explains(record) {
+    let is_license = record.message.starts_with("Shutting down due to licensing error");
+    if !is_license && (!(exits || record.level == Some(LogLevel::Fatal)) || shutdowns.explains(record)) {
         return None;
     }
-    let severity = Severity::Critical;
-    let summary = "Fatal error";
-    if mentions(record, "MaxTruncation is set") {
-        let cause = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
-        return Some(Problem { severity, summary, cause, remedy: Some(KEEP_EVENTS), repeats: exits });
+    let text = |part| mentions(record, part);
+    let is_verification = text(VERIFICATION) && !text(OUT_OF_MEMORY);
+    let (cause, remedy): (_, Option<WriteRemedy>) = if is_license {
+        ("The node shut down because of its license", Some(|_| NEW_LICENSE.to_owned()))
+    } else if text("MaxTruncation is set") {
+        (TOO_MANY_EVENTS, Some(keep_events))
+    } else if text("the disk was full") || text("No space left on device") {
+        (FULL_DISK, Some(free_space))
+    } else if is_verification {
+        (DAMAGED_CHUNK, Some(replace_data))
+    } else if text("BadChunkInDatabaseException") && !text(OUT_OF_MEMORY) {
+        ("The node could not open a chunk, and logged a fatal error", Some(replace_data))
+    } else {
+        (explain(record), None)
+    };
+    let relation = match () {
+        () if shutdowns.precedes(record) => Relation::Consequence,
+        () if exits => Relation::Repeat,
+        () => Relation::New,
+    };
+    let summary = if is_license { "License error" } else { "Fatal error" };
+    let aftermath = (!exits).then(|| aftermath(cause));
+    Some(Problem { severity: Severity::Critical, summary, cause, remedy, aftermath, relation })
+}
+
+fn aftermath(cause: &str) -> Aftermath {
+    // Earlier versions only quoted the line about a verification.
+    let is_quoted = cause.contains(VERIFICATION) && !cause.contains(OUT_OF_MEMORY);
+    match () {
+        () if cause.starts_with(DAMAGED_CHUNK) || is_quoted => Aftermath::Damage,
+        () if cause.starts_with(FULL_DISK) => Aftermath::FullDisk,
+        () if cause.starts_with(TOO_MANY_EVENTS) => Aftermath::DeletedEvents,
+        () => Aftermath::Crash,
     }
-    if mentions(record, "the disk was full") || mentions(record, "No space left on device") {
-        let cause = "The disk was full, and the node logged a fatal error";
-        return Some(Problem { severity, summary, cause, remedy: Some(FREE_SPACE), repeats: exits });
-    }
-    Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits })
+}
+
+fn keep_events(_: &Target<'_>) -> String {
+    format!("Do not raise `MaxTruncation` yet: the node may have the last copy of lost events. Follow {RECOVERY}.")
+}
+
+fn free_space(_: &Target<'_>) -> String {
+    "Free space on the node's full volume (`df -h`), or enlarge it. Never delete database files. Then start the node if it has \
+     stopped."
+        .to_owned()
 }
 
 fn mentions(record: &LogRecord, part: &str) -> bool {

@@ -2,20 +2,22 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
-use tidegate_event::{Event, LogRecord, Presence, Resource, Severity, Signal};
+use tidegate_event::internal::Comeback;
+use tidegate_event::{Event, LogRecord, Presence, Resource, Sample, Severity, Signal};
 
-use super::{Clock, LoggedIssue, MAX_NODES, is_from_database, quote};
+use super::comeback::{Aftermath, CHECK_AGAIN};
+use super::{Clock, LoggedIssue, MAX_NODES, NodeFatal, cut_line, is_from_database, quote};
 use crate::clock::to_ms;
 use crate::common::Common;
 use crate::figure::{duration, on};
-use crate::remedy::{Remedy, Target};
+use crate::remedy::{Remedy, WriteRemedy, with_period};
 use crate::resources::Resources;
 use crate::{ClusterRound, ClusterRounds, Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
 /// Implements the builder and the detector of a kind of outage, which differ only in the lines that open an issue.
-/// `$problem` receives each line, and the field `$state` if there is one.
+/// `$problem` receives each line, and the field `$state` if there is one. `$aftermath` receives the cause of a restored issue.
 macro_rules! outage_detector {
-    ($detector:ident, $builder:ident, $subject:literal, $problem:path $(, $state:ident)?) => {
+    ($detector:ident, $builder:ident, $subject:literal, $aftermath:path, $problem:path $(, $state:ident)?) => {
         impl $builder {
             /// Sets the time without another such line after which the issue of a running node closes. Default: 10 minutes.
             pub fn with_quiet(mut self, quiet: Duration) -> Self {
@@ -35,7 +37,7 @@ macro_rules! outage_detector {
             /// # Errors
             /// If a duration is zero.
             pub fn build(self) -> Result<$detector, DetectError> {
-                Ok($detector { outages: self.settings.build($detector::KIND, $subject)? $(, $state: Default::default())? })
+                Ok($detector { outages: self.settings.build($detector::KIND, $subject, $aftermath)? $(, $state: Default::default())? })
             }
         }
 
@@ -78,6 +80,8 @@ pub(super) struct Outages {
     settings: Settings,
     /// What the lines report, such as `fatal error`.
     subject: &'static str,
+    /// Returns the aftermath of an issue from before the start of the agent, by its cause.
+    aftermath: fn(&str) -> Aftermath,
     pub(super) nodes: Resources<LoggedIssue>,
     rounds: ClusterRounds,
 }
@@ -98,19 +102,36 @@ pub(super) struct Problem {
     /// The cause in words, before the quoted line.
     pub(super) cause: &'static str,
     /// The remedy, if the default of the detector does not fit.
-    pub(super) remedy: Option<&'static str>,
-    /// Whether the line only repeats an earlier one.
-    pub(super) repeats: bool,
+    pub(super) remedy: Option<WriteRemedy>,
+    /// `None` if the line does not show it.
+    pub(super) aftermath: Option<Aftermath>,
+    pub(super) relation: Relation,
+}
+
+/// The relation of a line to the earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Relation {
+    /// It reports a problem of its own.
+    New,
+    /// Shortly after another line, it only repeats that one.
+    Repeat,
+    /// The process was already shutting down, so the cause of an open issue is the better one.
+    Consequence,
 }
 
 impl Settings {
-    pub(super) fn new(remedy: fn(&Target<'_>) -> String) -> Self {
+    pub(super) fn new(remedy: WriteRemedy) -> Self {
         let quiet = Duration::from_mins(10);
         let stale_after = Duration::from_mins(5);
         Self { quiet, common: Common::new(None, Remedy::command(remedy), stale_after) }
     }
 
-    pub(super) fn build(self, kind: &str, subject: &'static str) -> Result<Outages, DetectError> {
+    pub(super) fn build(
+        self,
+        kind: &str,
+        subject: &'static str,
+        aftermath: fn(&str) -> Aftermath,
+    ) -> Result<Outages, DetectError> {
         for (field, value) in [("quiet", self.quiet), ("stale_after", self.common.stale_after)] {
             if to_ms(value) == 0 {
                 let context = format!("{field} is 0; it must be longer, such as 5 min");
@@ -119,7 +140,7 @@ impl Settings {
         }
         self.common.check()?;
         let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
-        Ok(Outages { settings: self, subject, nodes, rounds: ClusterRounds::default() })
+        Ok(Outages { settings: self, subject, aftermath, nodes, rounds: ClusterRounds::default() })
     }
 }
 
@@ -141,17 +162,23 @@ impl Outages {
             return self.gossip(&round, findings);
         }
         match signal {
-            // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
-            Signal::Event(Event::Log(record)) => match problem(record) {
-                Some(problem) if is_from_database(record) => self.open(record, problem, findings),
-                None if self.nodes.is_open_for(record) && is_from_database(record) => {
-                    self.runs(&self.nodes.writer(record), record.at, Clock::Node, findings);
+            Signal::Event(Event::Log(record)) => {
+                let restored = cut_line::restore(record);
+                let record = restored.as_ref().unwrap_or(record);
+                // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
+                match problem(record) {
+                    Some(problem) if restored.is_some() || is_from_database(record) => {
+                        self.open(record, problem, findings);
+                    }
+                    None if self.nodes.is_open_for(record) && is_from_database(record) => {
+                        self.runs(&self.nodes.writer(record), record.at, Clock::Node, findings);
+                    }
+                    _ => {}
                 }
-                _ => {}
-            },
+            }
             Signal::Event(Event::Metric(sample)) => {
                 if !self.nodes.is_empty() && *sample.name == *UP_TIME {
-                    self.runs(&self.nodes.logged_name(&sample.resource), sample.at, Clock::Agent, findings);
+                    self.up_time(sample, findings);
                 }
             }
             other => self.nodes.observe(other, findings),
@@ -160,21 +187,49 @@ impl Outages {
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
         let Common { severity, remedy, .. } = &self.settings.common;
-        let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
+        let severity = severity.unwrap_or(problem.severity);
         let writer = self.nodes.writer(record);
+        let earlier = self.nodes.get(&writer).map(|node| &node.state);
+        let is_no_worse = earlier.and_then(|issue| issue.details.as_ref()).is_none_or(|old| old.severity >= severity);
         let line = quote(record);
         let reason = format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default());
-        let details = |evidence| IssueDetails {
-            severity: severity.unwrap_or(problem.severity),
-            summary: format!("{}{}", problem.summary, on(&writer)),
-            cause: format!("{} {line}", problem.cause),
-            remedy: own_remedy.map_or_else(|| remedy.text_for(&writer), Into::into),
-            evidence,
+        let new = IssueDetails::new(severity, format!("{}{}", problem.summary, on(&writer)))
+            .with_cause(format!("{} {line}", problem.cause))
+            .with_remedy(remedy.for_cause(&writer, problem.remedy));
+        let unresolved = earlier.filter(|issue| issue.returned.comeback.is_none());
+        let former = unresolved.and_then(|issue| Some((issue, issue.details.clone()?, self.aftermath(issue))));
+        let (details, reason, aftermath) = match former {
+            None => (new, Some(reason.into()), problem.aftermath.unwrap_or_else(|| (self.aftermath)(problem.cause))),
+            Some((issue, old, left)) if problem.relation == Relation::Consequence && is_no_worse => {
+                (old, issue.reason.clone(), left)
+            }
+            // A further crash repairs no chunk.
+            Some((_, old, left @ Aftermath::Damage)) if problem.remedy.is_none() && problem.aftermath != Some(left) => {
+                (IssueDetails { remedy: old.remedy, ..new }, Some(reason.into()), left)
+            }
+            Some((.., left @ Aftermath::Damage)) => (new, Some(reason.into()), left),
+            Some((.., left)) => (new, Some(reason.into()), problem.aftermath.unwrap_or(left)),
         };
-        let earlier = self.nodes.get(&writer).and_then(|node| node.state.details.as_ref());
-        let repeats =
-            problem.repeats && earlier.is_none_or(|earlier| earlier.severity >= severity.unwrap_or(problem.severity));
-        self.nodes.failure(record, repeats, Some(reason.into()), details, findings);
+        let repeats = problem.relation != Relation::New && is_no_worse;
+        let details = |evidence| IssueDetails { evidence, ..details };
+        self.nodes.failure(record, repeats, reason, details, findings);
+        self.edit(&writer, record.at, |issue| issue.aftermath = Some(aftermath));
+    }
+
+    fn aftermath(&self, issue: &LoggedIssue) -> Aftermath {
+        issue.aftermath.unwrap_or_else(|| (self.aftermath)(issue.details.as_ref().map_or("", |details| &details.cause)))
+    }
+
+    /// Changes the state of an open issue.
+    fn edit<T>(&mut self, node: &Resource, at: DateTime<Utc>, edit: impl FnOnce(&mut LoggedIssue) -> T) -> Option<T> {
+        self.nodes.update_existing(node, at.timestamp_millis(), |node, _| Some(edit(&mut node.state)))
+    }
+
+    /// The up time also shows a restart that the gossip has missed, because the log or the agent was late.
+    fn up_time(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
+        let node = self.nodes.logged_name(&sample.resource);
+        self.edit(&node, sample.at, |issue| issue.returned.has_restarted |= issue.has_started_since(sample));
+        self.runs(&node, sample.at, Clock::Agent, findings);
     }
 
     /// Each node that responds with its own state is running.
@@ -184,6 +239,33 @@ impl Outages {
             let resource = views.resource.clone().with_node(node.name.clone());
             self.runs(&self.nodes.logged_name(&resource), views.at, Clock::Agent, findings);
         }
+        for resource in self.nodes.of_cluster(&views.resource).into_iter().cloned().collect::<Vec<_>>() {
+            findings.extend(self.comeback(&resource, round));
+        }
+    }
+
+    /// Returns the finding for a node that is back, or no longer is.
+    fn comeback(&mut self, resource: &Resource, round: &ClusterRound<'_>) -> Option<Finding> {
+        let node = round.state.resolve(resource.node.as_ref()?)?;
+        let left = self.aftermath(&self.nodes.get(resource)?.state).remedy()?;
+        let has_own_remedy = matches!(self.settings.common.remedy, Remedy::Text(_));
+        let is_fatal = self.nodes.kind() == NodeFatal::KIND;
+        let details = self.edit(resource, round.views.at, |issue| {
+            let is_first = issue.returned.comeback.is_none();
+            let has_changed = issue.returned.observe(node, &round.state, round.views.at);
+            let details = issue.details.as_mut().filter(|_| has_changed)?;
+            if is_first {
+                details.cause = with_period(&details.cause) + &issue.returned.sentence();
+            }
+            if !has_own_remedy {
+                let left = if is_first { &left } else { details.remedy.trim_start_matches(CHECK_AGAIN) };
+                // This issue covers the alert that would report the node as down.
+                let is_down = is_fatal && issue.returned.comeback == Some(Comeback::WasBack);
+                details.remedy = format!("{}{left}", if is_down { CHECK_AGAIN } else { "" }).into();
+            }
+            Some(details.clone())
+        })??;
+        Some(self.nodes.finding_with_reason(resource, Condition::Met(details), round.views.at))
     }
 
     /// Processes a sign that a node is running: closes its issue if there was no other line for long enough.

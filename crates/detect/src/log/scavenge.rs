@@ -5,7 +5,7 @@ use tidegate_event::{Event, IssueEvent, LogRecord, Name, Severity, Signal};
 
 use super::{LoggedIssue, MAX_NODES, is_interrupted, quote};
 use crate::figure::on;
-use crate::remedy::{Remedy, Target};
+use crate::remedy::{Remedy, SCAVENGE_NEEDS, Target};
 use crate::resources::Resources;
 use crate::{BlindSpot, Detector, Finding, Inputs, IssueDetails};
 
@@ -110,8 +110,8 @@ impl ScavengeFailed {
 
 fn remedy(target: &Target<'_>) -> String {
     format!(
-        "Read the exception in the log of {}, and make sure that the disk has room for a copy of the largest chunk. Then \
-         start the scavenge again, which resumes where it stopped: `{}`",
+        "Read the exception in the log of {}. A scavenge {SCAVENGE_NEEDS}. Once that holds, start it again, and it resumes \
+         where it stopped: `{}`",
         target.node(),
         target.scavenge()
     )

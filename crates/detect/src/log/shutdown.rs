@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{LogRecord, Resource};
 
-use super::is_interrupted;
+use super::{is_interrupted, is_start};
 use crate::pod::writer;
 
 /// The time in which a shutdown ends.
@@ -25,6 +25,12 @@ struct Shutdown {
     last_line_at: DateTime<Utc>,
 }
 
+impl Shutdown {
+    fn covers(&self, line: &LogRecord) -> bool {
+        self.process == process(line) && (TimeDelta::zero()..=DURATION).contains(&(line.at - self.at))
+    }
+}
+
 impl Shutdowns {
     #[inline]
     pub(super) fn observe(&mut self, record: &LogRecord) {
@@ -34,15 +40,21 @@ impl Shutdowns {
                 writer(record).into_owned(),
                 Shutdown { process: process(record), at: record.at, last_line_at: record.at },
             );
+        } else if !self.0.is_empty() && is_start(record) {
+            self.0.remove(&writer(record));
         }
+    }
+
+    /// Returns whether the process that logs an error was already shutting down.
+    pub(super) fn precedes(&self, error: &LogRecord) -> bool {
+        self.0.get(&writer(error)).is_some_and(|shutdown| shutdown.covers(error))
     }
 
     /// Returns whether a shutdown has caused an error. One that causes the shutdown is logged before it.
     pub(super) fn explains(&mut self, error: &LogRecord) -> bool {
         let Some(shutdown) = self.0.get_mut(&writer(error)) else { return false };
-        let is_during =
-            shutdown.process == process(error) && (TimeDelta::zero()..=DURATION).contains(&(error.at - shutdown.at));
-        let is_explained = is_during && (is_interrupted(error) || error.at - shutdown.last_line_at <= SAME_PROCESS);
+        let is_explained =
+            shutdown.covers(error) && (is_interrupted(error) || error.at - shutdown.last_line_at <= SAME_PROCESS);
         if is_explained {
             shutdown.last_line_at = error.at;
         }

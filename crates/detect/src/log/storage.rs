@@ -3,17 +3,26 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
-use super::outage::{Outages, Problem, Settings, outage_detector};
-use super::{archive, is_interrupted};
+use super::comeback::Aftermath;
+use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
+use super::{OUT_OF_MEMORY, archive, is_interrupted};
+use crate::remedy::{WriteRemedy, replace_data};
 use crate::{DetectError, Detector, Finding};
 
-const REBUILD: &str = "Let the node rebuild its index, and do not restart it in that time.";
-const CHECK_POSITION: &str =
-    "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
-const CHECK_READ: &str =
-    "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`";
-const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restart them one by one. In a cluster, run \
-    `tidegate health --ok-to-stop NODE` before each restart.";
+const REBUILD: WriteRemedy = |_| "Let the node rebuild its index, and do not restart it in that time.".to_owned();
+const CHECK_POSITION: WriteRemedy = |_| {
+    "Check the saved position of the client. If the same read works on another node, check the disk of this one."
+        .to_owned()
+};
+const CHECK_READ: WriteRemedy =
+    |_| "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`".to_owned();
+const CHECK_MEMORY: WriteRemedy =
+    |_| "Check the memory of the node, and its limit. The error shows no damage.".to_owned();
+const RAISE_LIMIT: WriteRemedy = |_| {
+    "Raise HashCollisionReadLimit on each node, and restart them one by one. In a cluster, run \
+     `tidegate health --ok-to-stop NODE` before each restart."
+        .to_owned()
+};
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
 ///
@@ -36,7 +45,7 @@ pub struct StorageErrorsBuilder {
     settings: Settings,
 }
 
-outage_detector!(StorageErrors, StorageErrorsBuilder, "storage error", problem);
+outage_detector!(StorageErrors, StorageErrorsBuilder, "storage error", aftermath, problem);
 
 impl StorageErrors {
     /// The kind of issue.
@@ -44,14 +53,7 @@ impl StorageErrors {
 
     /// Returns the default settings.
     pub fn builder() -> StorageErrorsBuilder {
-        let settings = Settings::new(|target| {
-            let node = target.node();
-            format!(
-                "Check the disk of {node}: `sudo dmesg -T`. A node with a damaged chunk does not start again, so restore it \
-                 from a backup or from another node."
-            )
-        });
-        StorageErrorsBuilder { settings }
+        StorageErrorsBuilder { settings: Settings::new(replace_data) }
     }
 }
 
@@ -62,6 +64,8 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     let starts_with = |start| record.message.starts_with(start);
     let (summary, cause, remedy) = if starts_with("Error during processing Read") {
         return failed_read(record);
+    } else if starts_with("ReadIndex is corrupted") && lacks_memory(record) {
+        ("Index fails", "The node ran out of memory while it loaded its index", Some(CHECK_MEMORY))
     } else if starts_with("ReadIndex is corrupted") {
         ("Damaged index", "The index is damaged and must be rebuilt, as the node logged", Some(REBUILD))
     } else if starts_with("A hash collision resulted in not finding the last event number") {
@@ -82,6 +86,8 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
     let problem = |cause, remedy| error("Reads fail", cause, remedy);
     if is_interrupted(record) || archive::is_failed_read(record) || exception.contains("Read size too big") {
         None
+    } else if lacks_memory(record) {
+        Some(problem("The node ran out of memory during a read", Some(CHECK_MEMORY)))
     } else if record.message.contains("AllEvents")
         && ["InvalidReadException", "ArgumentOutOfRange"].iter().any(|name| exception.contains(name))
     {
@@ -95,7 +101,16 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
     }
 }
 
-fn error(summary: &'static str, cause: &'static str, remedy: Option<&'static str>) -> Problem {
+fn lacks_memory(record: &LogRecord) -> bool {
+    record.exception.as_ref().is_some_and(|exception| exception.contains(OUT_OF_MEMORY))
+}
+
+fn error(summary: &'static str, cause: &'static str, remedy: Option<WriteRemedy>) -> Problem {
     // Each failed request logs a line.
-    Problem { severity: Severity::Error, summary, cause, remedy, repeats: true }
+    let (aftermath, relation) = (Some(aftermath(cause)), Relation::Repeat);
+    Problem { severity: Severity::Error, summary, cause, remedy, aftermath, relation }
+}
+
+fn aftermath(_cause: &str) -> Aftermath {
+    Aftermath::Damage
 }

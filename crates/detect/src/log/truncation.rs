@@ -3,8 +3,10 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogRecord, Severity, Signal};
 
-use super::outage::{Outages, Problem, Settings, outage_detector};
+use super::comeback::Aftermath;
+use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
 use crate::kinds::commands::{RECOVERY, START};
+use crate::start::START_TWICE;
 use crate::{DetectError, Detector, Finding};
 
 /// The `log-truncation` detector: finds nodes that must delete events which their leader does not have.
@@ -15,6 +17,7 @@ use crate::{DetectError, Detector, Finding};
 /// - **Opens** when a node logs that a truncation is needed.
 /// - **Closes** when the node is running, 10 minutes after the last truncation, like
 ///   [`NodeFatal`](crate::NodeFatal).
+/// - **Reports that the node is back** once a new process has been a member for 30 s.
 /// - **Severity**: error, critical if committed events may be lost.
 ///
 /// **Inputs**: the node's [log lines](tidegate_event::LogRecord). `kurrentdb.proc_up_time_seconds` and [gossip
@@ -31,7 +34,7 @@ pub struct LogTruncationBuilder {
     settings: Settings,
 }
 
-outage_detector!(LogTruncation, LogTruncationBuilder, "truncation", problem);
+outage_detector!(LogTruncation, LogTruncationBuilder, "truncation", aftermath, problem);
 
 impl LogTruncation {
     /// The kind of issue.
@@ -43,7 +46,7 @@ impl LogTruncation {
             let node = target.node();
             format!(
                 "Disable the automatic restart of {node}, and copy its data and index directories before its next start, which \
-                 deletes the events. If you do not need them, start it twice ({START}). If you do, or if it fails because of \
+                 deletes the events. {START_TWICE} ({START}). If you need the events, or if it fails because of \
                  `MaxTruncation`, follow {RECOVERY}."
             )
         });
@@ -65,5 +68,12 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    Some(Problem { severity, summary, cause, remedy: None, repeats: severity == Severity::Error })
+    let relation = if severity == Severity::Error { Relation::Repeat } else { Relation::New };
+    let is_online = record.message.contains("ONLINE TRUNCATION");
+    let aftermath = if is_online { Some(Aftermath::DeletedTail) } else { Some(aftermath(cause)) };
+    Some(Problem { severity, summary, cause, remedy: None, aftermath, relation })
+}
+
+fn aftermath(_cause: &str) -> Aftermath {
+    Aftermath::DeletedEvents
 }

@@ -51,7 +51,7 @@ impl Skip {
             Sign::PassedBuffer => ("Its checkpoint had already passed the waiting messages.".to_owned(), None),
         };
         let amount =
-            missing.map_or_else(|| UNKNOWN_AMOUNT.to_owned(), |count| format!("So about {count} are missing."));
+            missing.map_or_else(|| UNKNOWN_AMOUNT.to_owned(), |count| format!("So at least {count} are missing."));
         let [seen_at, reloaded_at] =
             [before.at, self.reloaded_at].map(|at| time(DateTime::from_timestamp_millis(at).unwrap_or_default()));
         let cause = format!(

@@ -49,7 +49,9 @@ fn the_missing_messages_are_the_lasting_backlog_less_those_seen_since() {
         details(&found[0]).summary,
         "Subscription archive on stream $all in cluster orders may have skipped messages"
     );
-    assert!(cause(&found[0]).contains("Deliveries since then: 5; unfinished messages: 10. So about 65 are missing."));
+    assert!(
+        cause(&found[0]).contains("Deliveries since then: 5; unfinished messages: 10. So at least 65 are missing.")
+    );
 }
 
 #[test]

@@ -7,7 +7,7 @@ use tidegate_event::Severity;
 use super::{Standard, Unit, clause};
 use crate::figure::capitalized;
 use crate::kinds::metrics::{VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY, VolumeFault};
-use crate::remedy::Target;
+use crate::remedy::{Target, if_database_volume};
 use crate::threshold::Refinements;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
 
@@ -58,6 +58,15 @@ fn reconnect(_: &Target<'_>) -> String {
     "Run `sudo dmesg -T` on the machine to find the failing disk or file server, and restore the connection to it. \
      Commands that access the volume, such as `df`, may hang."
         .to_owned()
+}
+
+/// Returns the remedy for a full volume. `scavenge`: the command, if there is room for that.
+pub(super) fn free_space(target: &Target<'_>, scavenge: Option<&str>) -> String {
+    format!(
+        "Run `du -xhd1 {}` on the node to find what grows. Delete what is not needed, or move to a larger disk. {}",
+        target.part().as_deref().unwrap_or("/"),
+        if_database_volume(scavenge)
+    )
 }
 
 /// Returns the remedy of `disk-usage` for inodes.

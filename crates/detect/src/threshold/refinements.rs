@@ -2,10 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::remedy::Target;
-
-/// A function that writes a remedy.
-type Command = fn(&Target<'_>) -> String;
+use crate::remedy::{SCAVENGE_ROOM, WriteRemedy};
 
 /// The interruption up to which two ages belong to one task, in milliseconds.
 const SAME_TASK: i64 = 10 * 60_000;
@@ -26,7 +23,9 @@ pub(crate) struct Refinements {
     /// Whether the value counts starts, whose times the source may send.
     pub(crate) counts_starts: bool,
     /// The causes with a remedy of their own, by the start of their reason.
-    pub(crate) remedies: &'static [(&'static str, Command)],
+    pub(crate) remedies: &'static [(&'static str, WriteRemedy)],
+    /// The remedy for a volume without room for a scavenge.
+    pub(crate) without_room: Option<WriteRemedy>,
 }
 
 /// The earlier values of a series that the refinements need.
@@ -46,9 +45,10 @@ pub(super) struct History {
 }
 
 impl Refinements {
-    /// Returns the remedy for `reason`, if it has its own.
-    pub(super) fn remedy(self, reason: &str) -> Option<Command> {
-        self.remedies.iter().find(|(start, _)| reason.starts_with(*start)).map(|(_, write)| *write)
+    /// Returns the remedy for `reason`, or for the `unused` part of the capacity, if that has its own.
+    pub(super) fn remedy(self, reason: Option<&str>, unused: f64) -> Option<WriteRemedy> {
+        let of_reason = self.remedies.iter().find(|(start, _)| reason.is_some_and(|reason| reason.starts_with(*start)));
+        of_reason.map(|(_, write)| *write).or(self.without_room.filter(|_| unused < SCAVENGE_ROOM))
     }
 
     /// Records a value, and returns the one to compare with the limits.

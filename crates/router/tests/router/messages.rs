@@ -129,6 +129,7 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
         crash(&world, &router, NODES[0]).await;
         wait(301).await;
         assert_ne!(pager.calls().len(), 1);
+        assert!(last(&chat).summary.ends_with("no leader") && !last(&pager).summary.contains("leader"));
         assert!(
             [&pager, &group].iter().all(|sink| last(sink).cause.starts_with(&last(&chat).cause)),
             "restart {restart}"

@@ -1,5 +1,6 @@
 //! An agent that keeps its state over restarts.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tidegate_router::Handle;
@@ -70,6 +71,11 @@ impl Agent {
         task.abort();
         task.await.expect_err("aborted");
         self.bulk = Arc::new(MemoryLog::new());
+    }
+
+    /// Returns the contradictions between the alerts that it has sent.
+    pub(crate) fn contradictions(&self) -> BTreeSet<String> {
+        crate::agreeing::contradictions(&self.events.lock().expect("no panic"))
     }
 
     pub(crate) fn handle(&self) -> &Handle {

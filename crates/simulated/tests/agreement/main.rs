@@ -11,6 +11,8 @@
 #![cfg(target_os = "linux")]
 
 mod agent;
+#[path = "../shared/agreeing.rs"]
+mod agreeing;
 #[path = "../shared/console.rs"]
 #[expect(dead_code, reason = "this test reads the open issues, not the console")]
 mod console;
@@ -115,5 +117,7 @@ async fn play(plan: &Plan, prints_answers: bool) -> Judgement {
     if prints_answers {
         println!("{:?}\n{answers:#?}", world.cluster);
     }
-    oracle::judge(&world, &answers)
+    let mut result = oracle::judge(&world, &answers);
+    result.errors.extend(agent.contradictions());
+    result
 }

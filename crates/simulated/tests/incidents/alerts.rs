@@ -51,6 +51,7 @@ pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (
     };
     let running = run_observed(incident, setup, 1.0 + offset, |router| router, check_verdict);
     let events = runtime.expect("a runtime").block_on(running);
+    errors.extend(crate::agreeing::contradictions(&events));
     let mut alerts: BTreeMap<_, Alert> = BTreeMap::new();
     for event in events {
         let at = ((event.at - incident.started).num_milliseconds() + 500).div_euclid(1_000);

@@ -12,6 +12,8 @@
 //! | `SHOW` | prints the events and the alerts |
 //! | `INCIDENTS_DIR` | a folder with plain `*.jsonl` files, in place of `data` |
 
+#[path = "../shared/agreeing.rs"]
+mod agreeing;
 mod alerts;
 #[path = "../shared/console.rs"]
 mod console;

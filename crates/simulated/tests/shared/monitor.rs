@@ -8,7 +8,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use tidegate_base::{Clock, Random};
 use tidegate_detect::internal::CoverageTracker;
-use tidegate_detect::{Detector, Finding, Ledger};
+use tidegate_detect::{ClusterRounds, Detector, Finding, Ledger};
 use tidegate_event::{Event, IssueEvent, Severity, Signal};
 use tidegate_source::{Intake, Source, SourceError};
 use tidegate_testkit::TokioClock;
@@ -23,6 +23,7 @@ pub(crate) struct Monitor {
     intakes: BoxStream<'static, Result<Intake, SourceError>>,
     detectors: Vec<Box<dyn Detector>>,
     ledger: Ledger,
+    rounds: ClusterRounds,
     pub(crate) coverage: CoverageTracker,
     /// Selects the signals of the source that reach the detectors.
     pub(crate) filter: Box<dyn Fn(&Signal) -> bool>,
@@ -47,6 +48,7 @@ impl Monitor {
             filter: Box::new(|_| true),
             detectors,
             ledger: Ledger::new(Random::seeded(1)),
+            rounds: ClusterRounds::default(),
             clock,
             started: Instant::now() - (clock.now() - START).to_std().expect("the clock of `Monitor::clock`"),
             next_tick: Instant::now() + SECOND,
@@ -97,6 +99,9 @@ impl Monitor {
         self.coverage.observe(&"cluster".into(), std::slice::from_ref(signal));
         if let Signal::Event(Event::Metric(sample)) = signal {
             self.ledger.observe(sample);
+        }
+        if let Some(round) = self.rounds.observe(signal) {
+            self.events.extend(self.ledger.observe_round(&round));
         }
         let mut findings = Vec::new();
         self.detectors.iter_mut().for_each(|detector| detector.observe(signal, &mut findings));

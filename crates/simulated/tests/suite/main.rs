@@ -1,5 +1,8 @@
 //! Tests of the source and of the public interface.
 
+mod advice;
+#[path = "../shared/agreeing.rs"]
+mod agreeing;
 #[path = "../shared/console.rs"]
 #[expect(dead_code, reason = "only the replays compare texts")]
 mod console;

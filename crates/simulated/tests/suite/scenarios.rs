@@ -26,6 +26,7 @@ async fn play(scenario: Scenario) -> String {
     monitor.run_until(monitor.started + cluster.duration() + Duration::from_secs(1)).await;
 
     monitor.events.iter().for_each(assert_no_future_times);
+    assert_eq!(crate::agreeing::contradictions(&monitor.events), [].into(), "{scenario:?}");
     let mut text = format!("{}\n", scenario.name());
     if scenario.name() == "issue-digest" {
         let closed = monitor.events.iter().filter(|event| event.is_closed()).count();

@@ -20,7 +20,7 @@
 //! ```text
 //! 2026-11-24 03:02:00 UTC  OPEN     warning      Disk over 80 % full at /var on node a
 //!     cause     412.3 GiB of 500.0 GiB used (82.5 %, limit 80 %) at /var on node a.
-//!     remedy    Remove data, run a scavenge, or move to a larger disk.
+//!     remedy    Delete what is not needed, or move to a larger disk.
 //!     guide     tidegate guide disk-usage
 //!     measured  tidegate.disk_usage     82.5 % (limit 80 %)
 //!               system.filesystem.used  412.3 GiB

@@ -1,7 +1,7 @@
 //! The request bodies.
 
 use serde_json::{Map, Value, json};
-use tidegate_event::internal::{label_details, location};
+use tidegate_event::internal::{label_details, location, with_short_names};
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{Acknowledgement, IssueEvent, Reading, Severity, figure};
 use tidegate_sink::FieldValues;
@@ -49,7 +49,8 @@ pub(crate) fn create(issue: &IssueEvent, fields: &FieldValues) -> Value {
 
 /// Returns the headline.
 pub(crate) fn message(issue: &IssueEvent) -> String {
-    let texts = [&issue.summary, &**issue.key.kind(), "Issue without a summary"];
+    let summary = with_short_names(&issue.key, &issue.summary, MESSAGE);
+    let texts = [&summary, &**issue.key.kind(), "Issue without a summary"];
     texts.map(|text| line(text, MESSAGE)).into_iter().find(|text| !text.is_empty()).unwrap_or_default()
 }
 
@@ -77,7 +78,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
 /// Returns the body of a note that updates an alert whose fields cannot be changed.
 pub(crate) fn note(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let headline = if issue.is_recovered() {
-        format!("Recovered: {}", line(issue.title(), MESSAGE))
+        format!("Recovered: {}", line(&with_short_names(&issue.key, issue.title(), MESSAGE), MESSAGE))
     } else {
         format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue))
     };

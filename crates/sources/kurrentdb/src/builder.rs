@@ -330,6 +330,7 @@ impl KurrentDbBuilder {
             metrics,
             client,
             platform: self.platform,
+            ca_file: self.tls.ca_file.and_then(|file| Some(std::path::absolute(file).ok()?.display().to_string())),
         }))
     }
 

@@ -19,6 +19,8 @@ pub(crate) struct Results {
     pub(crate) state: Arc<ClusterState>,
     /// The discovered addresses that must not receive credentials.
     pub(crate) untrusted: Vec<Name>,
+    /// The nodes that have answered their last request for metrics with success.
+    pub(crate) accepting: BTreeSet<Name>,
     pub(crate) calls: Calls,
     /// The end of the leader's log in the round before the last one.
     pub(crate) earlier_end: Option<u64>,
@@ -38,6 +40,14 @@ pub(crate) struct Calls {
     pub(crate) overloaded: BTreeSet<Name>,
     /// The nodes that have confirmed appends since the last round.
     pub(crate) appending: BTreeSet<Name>,
+}
+
+impl Results {
+    /// Returns whether a node that refuses the credentials may not have copied them yet, as the others accept them.
+    pub(crate) fn may_lack_password(&self, name: &Name) -> bool {
+        self.state.node(name).is_some_and(|node| self.state.is_behind(node))
+            && self.accepting.iter().any(|other| other != name && self.state.node(other).is_some())
+    }
 }
 
 impl Latest {
@@ -68,5 +78,26 @@ impl Latest {
     pub(crate) fn take_calls(&self) -> Calls {
         let calls = &mut self.lock().calls;
         Calls { overloaded: calls.overloaded.clone(), appending: std::mem::take(&mut calls.appending) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_node_that_is_behind_may_lack_the_password() {
+        for (written, accepting, expected) in [(5, "a", true), (9, "a", false), (5, "b", false), (5, "removed", false)]
+        {
+            let mut state = ClusterState::default();
+            for (name, written) in [("a", 9), ("b", written)] {
+                let mut node = NodeState::new(name.into());
+                (node.presence, node.written) = (tidegate_event::Presence::Up, Some(written));
+                state.nodes.push(node);
+            }
+            let results =
+                Results { state: Arc::new(state), accepting: [accepting.into()].into(), ..Results::default() };
+            assert_eq!(results.may_lack_password(&"b".into()), expected, "{written} {accepting}");
+        }
     }
 }

@@ -29,6 +29,8 @@ use crate::watchdog::Watchdog;
 
 /// The longest time limit of a request. A shorter interval reduces it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
+/// The reason for a 401 that ends without any action.
+const COPYING: &str = "the node is behind, and accepts the password only once it has copied that part of the log";
 pub(crate) const METRICS: Endpoint = Endpoint {
     path: "/metrics",
     // Every version supports this format, and OpenMetrics has the same content.
@@ -228,7 +230,7 @@ impl MetricsPoller {
         let round = self.latest.lock().at;
         // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
         let is_up = |first| has_gossip.is_none_or(|has_responded| has_responded && round > first);
-        if !self.has_responded && !self.failed_at.is_some_and(is_up) {
+        if reason == COPYING || (!self.has_responded && !self.failed_at.is_some_and(is_up)) {
             self.reporter = Reporter::default();
             return signals;
         }
@@ -349,8 +351,14 @@ impl MetricsPoller {
         let request = self.client.get(&self.node, &self.endpoint, true);
         let response = self.watchdog.watch(request, self.client.pace).await.map_err(|error| error.to_string())?;
         self.has_responded = true;
+        let mut latest = self.latest.lock();
         if response.status == http::StatusCode::OK {
+            latest.accepting.insert(self.node.name.clone());
             return Ok(response);
+        }
+        latest.accepting.remove(&self.node.name);
+        if response.status == http::StatusCode::UNAUTHORIZED && latest.may_lack_password(&self.node.name) {
+            return Err(COPYING.to_owned());
         }
         let authenticated = self.client.can_authenticate(&self.node);
         Err(self.client.describe_failure(&self.node, &self.endpoint, &response, authenticated))

@@ -190,10 +190,11 @@ impl Poller {
 /// Returns the sample that selects the commands in remedies, unless the usual ones apply.
 fn platform(inner: &Inner) -> Option<Signal> {
     let has_token = matches!(inner.client.credentials, Some(Credentials::Bearer(_)));
-    if inner.platform == Platform::default() && !has_token {
+    if inner.platform == Platform::default() && !has_token && inner.ca_file.is_none() {
         return None;
     }
-    let deployment = Deployment { runs_on: inner.platform.as_str(), uses_token: has_token };
+    let deployment =
+        Deployment { runs_on: inner.platform.as_str(), uses_token: has_token, ca_file: inner.ca_file.clone() };
     Some(
         Sample::carrying(Deployment::METRIC, inner.cluster.clone(), deployment, inner.client.clock.system_time())
             .into(),

@@ -54,6 +54,8 @@ pub(crate) struct Inner {
     pub(crate) lag: Arc<crate::lag::LagSettings>,
     pub(crate) client: Arc<NodeClient>,
     pub(crate) platform: Platform,
+    /// The absolute path of the CA certificate, for the commands in remedies.
+    pub(crate) ca_file: Option<String>,
 }
 
 impl KurrentDb {

@@ -53,11 +53,15 @@ fn node_is_down_only_if_the_others_confirm_it() {
     let confirmed = "c: Node c is down | Cannot read c: connection refused; a and b list it as dead.";
     assert_eq!(issues(Some(3), &down(&["c"])), [confirmed]);
     for (kind, problem, remedy) in [
-        (ViewErrorKind::Refused, "does not respond", "Check the server on c: `systemctl status kurrentdb eventstore`."),
+        (
+            ViewErrorKind::Refused,
+            "does not respond",
+            "Check the server on c: `sudo systemctl status kurrentdb eventstore`.",
+        ),
         (
             ViewErrorKind::TimedOut,
             "does not respond",
-            "Check the server on c: `systemctl status kurrentdb eventstore`.",
+            "Check the server on c: `sudo systemctl status kurrentdb eventstore`.",
         ),
         (ViewErrorKind::Tls, "fails the TLS handshake", "Check the certificate of c"),
         (ViewErrorKind::Unauthorized, "requires valid credentials", "Correct `credentials`"),
@@ -173,8 +177,10 @@ fn seeds_matter_only_without_other_members() {
         response.view.as_mut().expect("a view").seeds = 2;
         response
     };
-    let starting = [response("a", 1, &THREE), response("b", 1, &THREE), with_seeds("c", 2, &["c Initializing"])];
-    assert_eq!(issues(Some(3), &starting), ["c: Node c has found no other member | The gossip of c lists only seeds."]);
+    let alone =
+        |own| issues(Some(3), &[response("a", 1, &THREE), response("b", 1, &THREE), with_seeds("c", 2, &[own])]);
+    assert_eq!(alone("c Unknown"), ["c: Node c has found no other member | The gossip of c lists only seeds."]);
+    assert!(alone("c Initializing")[0].starts_with("c: Node c is still starting"));
     assert_eq!(issues(Some(3), &["a", "b", "c"].map(|node| with_seeds(node, 1, &THREE))), [""; 0]);
 }
 
@@ -276,4 +282,32 @@ fn rolling_restart_opens_nothing() {
         assert_eq!(observe(&mut detector, &round(second, Some(3), down(&[node]))), []);
     }
     assert_eq!(observe(&mut detector, &round(4, Some(3), down(&["b"]))).len(), 1);
+}
+
+#[test]
+fn a_returning_node_is_stuck_only_when_a_new_one_would_be() {
+    let mut detector = detector();
+    let joining = agree(&["a Leader", "b Follower", "c PreReplica"]);
+    let rounds = (0..).step_by(6).zip([broken(), broken(), joining.clone(), joining]);
+    let findings = rounds.flat_map(|(second, nodes)| observe(&mut detector, &round(second, Some(3), nodes)));
+    let problems: Vec<String> =
+        findings.map(|finding| details(&finding).summary.replace("; cluster orders has a leader", "")).collect();
+    assert_eq!(problems, ["Node c is down", "Node c is joining the cluster", "Node c is stuck in state PreReplica"]);
+}
+
+#[test]
+fn a_node_that_copies_the_log_may_lack_the_password() {
+    for (written, state, has_issue) in [
+        (0, "c CatchingUp", false),
+        (0, "c Follower", false),
+        (1000 << 20, "c Follower", true),
+        (1000 << 20, "c ReadOnlyReplica", true),
+    ] {
+        let mut nodes = agree(&["a Leader", "b Follower", state]);
+        for member in nodes.iter_mut().flat_map(|node| &mut node.view).flat_map(|view| &mut view.members) {
+            member.written = Some(if *member.node == *"c" { written } else { 1 << 30 });
+        }
+        nodes[2] = failure("c", ViewErrorKind::Unauthorized, "401");
+        assert_eq!(!issues(Some(3), &nodes).is_empty(), has_issue, "{state} at {written}");
+    }
 }

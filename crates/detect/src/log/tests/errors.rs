@@ -26,6 +26,12 @@ fn errors_of_reads_and_of_the_index_open_an_issue() {
             "",
             Some("The index cannot find the end of a stream"),
         ),
+        (
+            LogLevel::Error,
+            READ,
+            "AggregateException: InvalidReadException\n ---> OutOfMemoryException",
+            Some("The node ran out"),
+        ),
         (LogLevel::Error, READ, SHUTDOWN, None),
         (LogLevel::Error, READ, "System.ArgumentException: Read size too big", None),
         (
@@ -41,7 +47,7 @@ fn errors_of_reads_and_of_the_index_open_an_issue() {
             play(&mut StorageErrors::builder().build().expect("valid"), &[line(0, level, message, exception)]);
         assert_eq!(findings.len(), usize::from(expected.is_some()), "{message} {exception}");
         assert!(expected.is_none_or(|expected| cause(&findings[0]).starts_with(expected)), "{findings:?}");
-        let advises_restore = findings.iter().any(|finding| details(finding).remedy.contains("backup"));
+        let advises_restore = findings.iter().any(|finding| details(finding).remedy.contains("move its data aside"));
         assert_eq!(advises_restore, message == READ && exception.starts_with("InvalidRead"), "{findings:?}");
     }
 }

@@ -21,7 +21,7 @@ fn issue_names_the_pod_unless_the_source_names_the_database_node() {
     }
     let finding = findings(&[crash("worker-2", "db-1")]).remove(0);
     let mut ledger = Ledger::new(tidegate_base::Random::seeded(1));
-    let deployment = crate::internal::Deployment { runs_on: "kubernetes", uses_token: false };
+    let deployment = crate::internal::Deployment { runs_on: "kubernetes", uses_token: false, ca_file: None };
     ledger.observe(&Sample::carrying("platform", cluster(), deployment, at(0)));
     let event = ledger.apply(finding).expect("opened");
     assert_eq!(event.label_view().value("instance").map(|name| &**name), Some("worker-2"), "routes keep their meaning");

@@ -139,3 +139,18 @@ fn describes_missing_measurements() {
         assert_texts(&findings, &[(String::new(), why)]);
     }
 }
+
+#[test]
+fn a_scavenge_needs_room() {
+    for (free, advice) in
+        [(1.5, "A scavenge can free space, but needs"), (0.5, "Do not start a scavenge now: it needs")]
+    {
+        let findings = findings(DISK_USAGE, &[((100.0 - free) * GIB, 100.0 * GIB); 14]);
+        let remedy = &crate::test_util::details(&findings[0]).remedy;
+        assert!(
+            remedy.contains(&format!("{advice} at least 1 GiB free on each node, and no running backup")),
+            "{remedy}"
+        );
+        assert_eq!(remedy.contains("/admin/scavenge"), free > 1.0, "{remedy}");
+    }
+}

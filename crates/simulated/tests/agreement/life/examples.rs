@@ -94,7 +94,7 @@ async fn new_voters_without_the_events_are_a_warning() {
 async fn all_advice_protects_the_last_copy_until_it_has_joined() {
     let mut site = start(2, Style::All).await;
     log_crash(&site, 3).await;
-    let usual = open(&site, "node-fatal").await.remove(0).remedy;
+    assert!(open(&site, "node-fatal").await[0].remedy.starts_with("Check whether"));
     play(&mut site, Change::VolumesLost).await;
     let advice = format!("Disable the automatic restart of {}, and copy", site.blue.address(3));
     for kind in ["events-lost", "cluster-consensus", "node-fatal"] {
@@ -112,7 +112,7 @@ async fn all_advice_protects_the_last_copy_until_it_has_joined() {
         site.blue.start(3);
         site.run(2 * MINUTE).await;
     }
-    assert_eq!(open(&site, "node-fatal").await[0].remedy, usual);
+    assert!(open(&site, "node-fatal").await[0].remedy.starts_with("To prevent the next crash"));
     assert!(open(&site, "events-lost").await[0].remedy.starts_with("To restore the events"));
 }
 
@@ -131,7 +131,7 @@ async fn the_advice_for_a_lone_leader_lasts_through_restarts_of_the_agent_and_it
 
     play(&mut site, Change::Death(0)).await;
     let remedy = open(&site, "cluster-unavailable").await.remove(0).remedy;
-    assert!(remedy.contains("Start it if it has stopped"), "the advice does not prolong an outage: {remedy}");
+    assert!(remedy.contains("Start all the others"), "the advice does not prolong an outage: {remedy}");
 }
 
 #[tokio::test(start_paused = true)]

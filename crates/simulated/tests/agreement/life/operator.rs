@@ -75,7 +75,9 @@ impl<'a> Operator<'a> {
             () if has(&["all nodes except"]) => (others, Vec::new()),
             () if has(&["only the other nodes"]) => (Vec::new(), others),
             () if has(&["start it", "start the node", "start only"]) => (Vec::new(), named.to_vec()),
-            () if has(&["every node runs", "voting members run"]) => (Vec::new(), self.machines().collect()),
+            () if has(&["start all the others", "every node runs", "voting members run"]) => {
+                (Vec::new(), self.machines().collect())
+            }
             () => (Vec::new(), Vec::new()),
         };
         let leaders = blue.leaders();

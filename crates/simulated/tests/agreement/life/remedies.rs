@@ -45,6 +45,7 @@ pub(crate) async fn play(story: &Story, prints_answers: bool) -> Judgement {
             false => result.remarks.insert("the operator has followed a remedy".to_owned()),
         };
     }
+    result.errors.extend(site.agent.contradictions());
     result.errors.extend(operator.errors.into_iter().map(str::to_owned));
     if !site.commits_writes().await {
         result.errors.insert("the remedies do not end the outage".to_owned());

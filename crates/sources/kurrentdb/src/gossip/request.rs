@@ -113,6 +113,9 @@ impl PolledNode {
                 return Err(ViewError { kind: ViewErrorKind::Unauthorized, message });
             }
             401 => ViewErrorKind::Unauthorized,
+            // A proxy answers in this way for a node that does not run. The server's own 503 has `Retry-After`.
+            502 | 504 => ViewErrorKind::Refused,
+            503 if response.retry_after.is_none() => ViewErrorKind::Refused,
             404 | 408 | 500.. => ViewErrorKind::Unavailable,
             _ => ViewErrorKind::Malformed,
         };

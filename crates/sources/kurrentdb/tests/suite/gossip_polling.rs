@@ -105,7 +105,9 @@ async fn failed_responses_have_distinct_errors() {
             "408 Request Timeout (the node is starting, or its main queue is blocked)",
         ),
         (text(500, ""), ViewErrorKind::Unavailable, "500 Internal Server Error"),
-        (text(503, ""), ViewErrorKind::Unavailable, "503 Service Unavailable"),
+        (text(502, ""), ViewErrorKind::Refused, "502 Bad Gateway"),
+        (text(503, ""), ViewErrorKind::Refused, "503 Service Unavailable"),
+        (text(504, ""), ViewErrorKind::Refused, "504 Gateway Timeout"),
         (
             redirect.expect("a response"),
             ViewErrorKind::Malformed,
@@ -180,15 +182,17 @@ async fn honours_retry_after_once_until_the_node_responds() {
     let start = Instant::now();
     assert!(intakes.view(0).await.is_ok());
     assert_eq!(start.elapsed().as_secs(), 5);
-    let mut requests = async || {
+    let mut requests = async |kind| {
         let before = nodes.servers[0].received().len();
-        assert_eq!(intakes.view(0).await.expect_err("an error").kind, ViewErrorKind::Unavailable);
+        assert_eq!(intakes.view(0).await.expect_err("an error").kind, kind);
         nodes.servers[0].received().len() - before
     };
     nodes.pages[0].set("/gossip", starting());
-    assert_eq!([requests().await, requests().await, requests().await], [2, 1, 1]);
+    for expected in [2, 1, 1] {
+        assert_eq!(requests(ViewErrorKind::Unavailable).await, expected);
+    }
     nodes.pages[0].set("/gossip", text(503, ""));
-    assert_eq!(requests().await, 1, "no retry without the header");
+    assert_eq!(requests(ViewErrorKind::Refused).await, 1, "no retry without the header");
 }
 
 /// Returns for each gossip request to the first node whether it had credentials.
