@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
-use super::commits::Commits;
+use super::commits::{Commits, check_disks};
 use super::fault::{ClusterFault, NodeFault};
 use super::{ConsensusCheck, edits};
 use crate::IssueDetails;
 use crate::clock::to_ms;
 use crate::figure::capitalized;
 use crate::kinds::metrics::{COMMIT_WAIT, RECENT_STARTS, WRITER_BLOCKED};
+use crate::start::Start;
 
 /// Writes the alerts of one round.
 pub(super) struct Alerts<'a> {
@@ -31,24 +32,26 @@ impl Alerts<'_> {
             return details;
         }
         let availability = &self.check.availability;
-        let faults = self.check.node_faults.iter();
-        let rebuilds: Vec<_> = faults.filter(|(_, fault)| matches!(fault, NodeFault::Rebuilding { .. })).collect();
-        let Some((first, rebuild)) = rebuilds.first() else {
-            return self.details(
-                &self.headline(),
-                availability.cause(),
-                &availability.remedy(self.state, self.check.is_single_node()),
-            );
-        };
-        let summary = format!("{}; {}", self.headline(), rebuild.headline(first));
-        let progress = rebuilds.iter().map(|(node, rebuild)| rebuild.cause(node));
-        let cause: Vec<String> = std::iter::once(availability.cause()).chain(progress).collect();
-        let remedy = "Do not restart a node that rebuilds its index: it would repeat a part of the work.";
-        self.details(
-            &summary,
-            cause.join(" "),
-            &format!("{remedy} {}", availability.remedy(self.state, self.check.is_single_node())),
-        )
+        let (mut summary, mut cause) = (self.headline(), availability.cause());
+        let mut remedy = availability.remedy(self.state, self.check.is_single_node());
+        // These nodes run, but may be unable to join.
+        let is_busy =
+            |fault: &NodeFault| matches!(fault, NodeFault::Rebuilding { .. } | NodeFault::BlockedWriter { .. });
+        let busy: Vec<_> = self.check.node_faults.iter().filter(|(_, fault)| is_busy(fault)).collect();
+        if let Some((node, fault)) = busy.first() {
+            summary = format!("{summary}; {}", fault.headline(node));
+        }
+        cause.extend(busy.iter().map(|(node, fault)| format!(" {}", fault.cause(node))));
+        let blocked = busy.iter().filter(|(_, fault)| matches!(fault, NodeFault::BlockedWriter { .. }));
+        let blocked: Vec<Name> = blocked.map(|(node, _)| Name::clone(node)).collect();
+        if !blocked.is_empty() {
+            remedy = format!("{} {remedy}", check_disks(&blocked));
+        }
+        if blocked.len() < busy.len() {
+            remedy =
+                format!("Do not restart a node that rebuilds its index: it would repeat a part of the work. {remedy}");
+        }
+        self.details(&summary, cause, &remedy)
     }
 
     pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
@@ -56,11 +59,9 @@ impl Alerts<'_> {
         let (known, is_single_node) = (self.state.node(node), self.check.is_single_node());
         let is_voter = known.is_none_or(|node| !node.is_read_only);
         let needs_start = (fault.is_silent() && is_voter) || *fault == NodeFault::Waiting;
-        let mut remedy = if needs_start && self.check.availability.lacks_majority(self.state) {
-            self.check.availability.remedy(self.state, is_single_node)
-        } else {
-            fault.remedy(node, is_single_node)
-        };
+        let of_outage = Some(self.check.availability.remedy(self.state, is_single_node));
+        let order = of_outage.filter(|remedy| needs_start && matches!(Start::of(remedy), Start::All { .. }));
+        let mut remedy = order.unwrap_or_else(|| fault.remedy(node, is_single_node));
         let is_surplus = self.check.surplus.contains(node);
         if let Some(edit) = known.and_then(|node| edits::if_retired(node, is_surplus, self.state)) {
             remedy = format!("{remedy} {edit}");

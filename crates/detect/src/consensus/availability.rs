@@ -87,14 +87,13 @@ impl Availability {
 
     /// Returns whether the cluster has several voters and no leader, and a majority of them may have stopped.
     pub(super) fn lacks_majority(&self, state: &ClusterState) -> bool {
+        self.needs_order(state) && running_voters(state) <= state.size.for_election() / 2
+    }
+
+    /// Returns whether the order of the starts decides on the next leader. Running nodes can be empty, and still be a majority.
+    pub(super) fn needs_order(&self, state: &ClusterState) -> bool {
         let voters = state.size.for_election();
-        let runs = |node: &&NodeState| match &node.error {
-            Some(error) if !is_silent(error.kind) => error.kind != ViewErrorKind::ForeignCluster,
-            _ => node.is_alive(),
-        };
-        matches!(self, Self::NoLeader(_) | Self::Unknown(_))
-            && voters > 1
-            && state.voters().filter(runs).count() <= voters / 2
+        matches!(self, Self::NoLeader(_) | Self::Unknown(_)) && voters > 1 && running_voters(state) < voters
     }
 
     /// Returns the nodes that the [cause](Self::cause) is about.
@@ -185,9 +184,9 @@ impl Availability {
         // A node that does not respond at all is the more likely cause of an outage.
         let silent = nodes_with(&is_silent);
         let foreign = nodes_with(&|kind| kind == ViewErrorKind::ForeignCluster);
-        let lacks_majority = self.lacks_majority(state);
+        let needs_order = self.needs_order(state);
         let start = || {
-            if lacks_majority {
+            if needs_order {
                 format!("Check the server on {}: {STATUS}, and check the network. {}", machines(&silent), in_order())
             } else {
                 failure_remedy(ViewErrorKind::Refused, &silent)
@@ -203,10 +202,18 @@ impl Availability {
             Some(_) if !silent.is_empty() => start(),
             Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
             None if is_single_node => "Check the ClusterSize of the node, and the errors in its log.".to_owned(),
-            None if lacks_majority => format!("{CHECK_MEMBERS} {}", in_order()),
+            None if needs_order => format!("{CHECK_MEMBERS} {}", in_order()),
             None => CHECK_MEMBERS.to_owned(),
         }
     }
+}
+
+fn running_voters(state: &ClusterState) -> usize {
+    let runs = |node: &&NodeState| match &node.error {
+        Some(error) if !is_silent(error.kind) => error.kind != ViewErrorKind::ForeignCluster,
+        _ => node.is_alive(),
+    };
+    state.voters().filter(runs).count()
 }
 
 /// Returns the nodes that do not list each other as alive. A node that is starting has not looked for its peers yet.

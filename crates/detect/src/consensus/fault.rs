@@ -236,7 +236,9 @@ impl NodeFault {
                 list(others)
             ),
             Self::SeedsOnly | Self::NotInOwnView => {
-                format!("On {machine}, check GossipSeed or ClusterDns, and the address that the node advertises.")
+                format!(
+                    "On {machine}, check GossipSeed or ClusterDns, the address that the node advertises, and port 2113."
+                )
             }
             Self::Rebuilding { .. } => format!(
                 "Do not restart {name}: it would repeat a part of the work. A large database needs hours, and the progress \
