@@ -2,6 +2,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::Read;
 use std::ops::Deref;
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -35,7 +36,8 @@ enum Origin {
 struct Fixed {
     /// Where it was read, for messages.
     origin: String,
-    text: Result<Arc<Zeroizing<String>>, SecretError>,
+    /// It never changes, so a panic cannot leave it invalid.
+    text: AssertUnwindSafe<Result<Arc<Zeroizing<String>>, SecretError>>,
 }
 
 impl PartialEq for Fixed {
@@ -101,7 +103,7 @@ impl Secret {
     }
 
     fn fixed(&self, text: Result<Arc<Zeroizing<String>>, SecretError>) -> Self {
-        Self { origin: Origin::Fixed(Arc::new(Fixed { origin: self.to_string(), text })) }
+        Self { origin: Origin::Fixed(Arc::new(Fixed { origin: self.to_string(), text: AssertUnwindSafe(text) })) }
     }
 
     /// Reads the secret.
@@ -120,7 +122,7 @@ impl Secret {
                 Arc::new(Zeroizing::new(bare(&text).to_owned()))
             }
             Origin::File(file) => self.read_renewed(file)?,
-            Origin::Fixed(fixed) => fixed.text.clone()?,
+            Origin::Fixed(fixed) => fixed.text.0.clone()?,
         };
         if text.is_empty() {
             return Err(self.error(SecretErrorKind::Empty, None));
