@@ -79,22 +79,17 @@ impl Remedy {
 
     /// Returns the text for the issue that `sample` opens or updates.
     pub(crate) fn text(&self, sample: &Sample) -> Name {
-        self.write(&sample.resource, Some(&sample.labels))
+        self.write(&sample.resource, Some(&sample.labels), None)
     }
 
     /// Returns the text for an issue of `resource` that does not come from a sample.
     pub(crate) fn text_for(&self, resource: &Resource) -> Name {
-        self.write(resource, None)
+        self.write(resource, None, None)
     }
 
     /// Like [`text_for`](Self::text_for). `special`: the text for the cause, unless a text is configured.
     pub(crate) fn for_cause(&self, resource: &Resource, special: Option<WriteRemedy>) -> Name {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::Command { write, plain_nodes } => {
-                special.unwrap_or(*write)(&Target::new(resource, None, plain_nodes)).into()
-            }
-        }
+        self.write(resource, None, special)
     }
 
     /// Returns the text without a sample; `None` if a command would lack the node. `special`: the command for the cause.
@@ -104,18 +99,15 @@ impl Remedy {
 
     /// Returns the text for a cause with its own command, unless a text is configured.
     pub(crate) fn text_with(&self, write: WriteRemedy, sample: &Sample) -> Name {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::Command { plain_nodes, .. } => {
-                write(&Target::new(&sample.resource, Some(&sample.labels), plain_nodes)).into()
-            }
-        }
+        self.write(&sample.resource, Some(&sample.labels), Some(write))
     }
 
-    fn write(&self, resource: &Resource, labels: Option<&Labels>) -> Name {
+    fn write(&self, resource: &Resource, labels: Option<&Labels>, special: Option<WriteRemedy>) -> Name {
         match self {
             Self::Text(text) => text.clone(),
-            Self::Command { write, plain_nodes } => write(&Target::new(resource, labels, plain_nodes)).into(),
+            Self::Command { write, plain_nodes } => {
+                special.unwrap_or(*write)(&Target::new(resource, labels, plain_nodes)).into()
+            }
         }
     }
 }

@@ -59,8 +59,8 @@ impl Alerts<'_> {
         let (known, is_single_node) = (self.state.node(node), self.check.is_single_node());
         let is_voter = known.is_none_or(|node| !node.is_read_only);
         let needs_start = (fault.is_silent() && is_voter) || *fault == NodeFault::Waiting;
-        let of_outage = Some(self.check.availability.remedy(self.state, is_single_node));
-        let order = of_outage.filter(|remedy| needs_start && matches!(Start::of(remedy), Start::All { .. }));
+        let of_outage = needs_start.then(|| self.check.availability.remedy(self.state, is_single_node));
+        let order = of_outage.filter(|remedy| matches!(Start::of(remedy), Start::All { .. }));
         let mut remedy = order.unwrap_or_else(|| fault.remedy(node, is_single_node));
         let is_surplus = self.check.surplus.contains(node);
         if let Some(edit) = known.and_then(|node| edits::if_retired(node, is_surplus, self.state)) {

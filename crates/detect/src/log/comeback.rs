@@ -16,10 +16,9 @@ const MEMBER_FOR: i64 = 28_500;
 pub(super) const CHECK_AGAIN: &str = "Check why the node has stopped again, and start the node unless it runs. ";
 
 /// The work that remains when the node is back.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Aftermath {
     /// A restart does not repair the problem, so the node never counts as back.
-    #[default]
     Damage,
     Crash,
     FullDisk,
