@@ -1,7 +1,13 @@
 // Exports the checkpoints of Eventuous 0.15 as the gauge `read_model_position`. See docs/tasks/monitor-read-models.md.
 //
+// Add the packages OpenTelemetry.Extensions.Hosting and OpenTelemetry.Exporter.Prometheus.AspNetCore. The second one
+// needs `dotnet add package --prerelease`.
+//
 // Remove any `UseCheckpointStore` call from the subscription, because it overrides this wrapper. Then register the
 // wrapper, and serve the gauge with OpenTelemetry's Prometheus exporter:
+//
+//   using Eventuous.Projections.MongoDB;
+//   using OpenTelemetry.Metrics;
 //
 //   builder.Services.AddSingleton<MongoCheckpointStore>();
 //   builder.Services.AddCheckpointStore(services =>
@@ -32,7 +38,7 @@ public class ExportedCheckpoints : ICheckpointStore {
         Export(await store.StoreCheckpoint(checkpoint, force, token));
 
     Checkpoint Export(Checkpoint checkpoint) {
-        positions[checkpoint.Id] = (long)(checkpoint.Position ?? 0);
+        positions[checkpoint.Id] = (long?)checkpoint.Position ?? -1; // -1: no event has been handled yet.
         return checkpoint;
     }
 }

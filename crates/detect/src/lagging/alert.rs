@@ -46,6 +46,11 @@ pub(super) fn details(
             "Check that the consumer's service is running. If it is, correct `checkpoint` in its [[source.consumer]], and run \
              `tidegate check --probe`.",
         ),
+        Problem::Unstarted => (
+            "has handled no event yet, although events arrive".to_owned(),
+            "Check that the consumer's service is running, and search its log for an error about that event. If it does not handle \
+             that type of event, list the types that it handles in `type_prefixes` of its [[source.consumer]].",
+        ),
         Problem::Paused => (
             "has an unreadable checkpoint, but no new events".to_owned(),
             "If the consumer's service should be running, check it and its checkpoint store, and that tidegate can reach the store.",
@@ -127,6 +132,9 @@ fn cause(problem: Problem, reading: &LagReading, highest: Option<u64>) -> String
                     highest.unwrap_or_default()
                 ),
                 (_, Problem::Stopped, Some(at), _) => format!("The checkpoint in {stream} is stuck at {at}"),
+                (_, Problem::Unstarted, ..) => {
+                    format!("The checkpoint is readable, and still at the start of {stream}")
+                }
                 (_, Problem::Stopped, None, _) => format!("The consumer has saved no position in {stream}"),
                 (.., Some(time)) => {
                     format!("At this rate, the consumer needs about {} to catch up", elapsed(to_ms(*time)))

@@ -39,6 +39,8 @@ pub(super) enum Problem {
     Paused,
     /// Events wait, and there has never been a checkpoint.
     Unsaved,
+    /// Events wait, and the checkpoint shows that the consumer has never handled one.
+    Unstarted,
     /// Its stream lacks new events, because a system projection does not run.
     Unlinked,
 }
@@ -47,7 +49,9 @@ impl Problem {
     pub(super) fn severity(self) -> Severity {
         match self {
             Self::Stopped | Self::Repeating | Self::Ahead | Self::Unreadable | Self::Unlinked => Severity::Error,
-            Self::FallingBehind | Self::CatchingUp | Self::Paused | Self::Unsaved => Severity::Warning,
+            Self::FallingBehind | Self::CatchingUp | Self::Paused | Self::Unsaved | Self::Unstarted => {
+                Severity::Warning
+            }
         }
     }
 }
@@ -143,6 +147,7 @@ impl Progress {
             Some(LagNote::Unreadable { has_new_events: true, .. }) => Problem::Unreadable,
             Some(LagNote::Unreadable { .. }) => Problem::Paused,
             Some(LagNote::Unsaved(_)) => Problem::Unsaved,
+            Some(LagNote::Unstarted) if !self.is_error() => Problem::Unstarted,
             _ if self.timers.rebuild.fell_at > self.timers.waiting_since => Problem::Repeating,
             _ => Problem::Stopped,
         };
@@ -191,9 +196,12 @@ impl Progress {
             Problem::FallingBehind | Problem::CatchingUp => self.timers.losing_since,
             Problem::Ahead => self.timers.ahead_since,
             Problem::Unlinked => self.unlinked_since,
-            Problem::Stopped | Problem::Repeating | Problem::Unreadable | Problem::Paused | Problem::Unsaved => {
-                self.timers.waiting_since
-            }
+            Problem::Stopped
+            | Problem::Repeating
+            | Problem::Unreadable
+            | Problem::Paused
+            | Problem::Unsaved
+            | Problem::Unstarted => self.timers.waiting_since,
         }
     }
 

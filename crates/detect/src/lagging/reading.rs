@@ -48,6 +48,8 @@ pub enum LagNote {
     },
     /// The source has never read a checkpoint, for this reason.
     Unsaved(Name),
+    /// The checkpoint was read, and has so far always meant that the consumer has handled no event.
+    Unstarted,
     /// No event is known to have matched its prefixes.
     Unmatched,
     /// It gains, but there is no reliable estimate.
@@ -150,6 +152,7 @@ impl fmt::Display for LagReading {
             None => write!(f, "{lag}"),
             Some(LagNote::Unreadable { .. }) => f.write_str("lag unknown, checkpoint unreadable"),
             Some(LagNote::Unsaved(_)) => f.write_str("lag unknown, checkpoint never read"),
+            Some(LagNote::Unstarted) => write!(f, "{lag}, no event handled yet"),
             Some(LagNote::Unmatched) => f.write_str("no event is known to match its prefixes"),
             Some(LagNote::CatchingUp) => write!(f, "{lag}, catching up"),
             Some(LagNote::Unlinked { projection, .. }) => write!(f, "lag unknown, {projection} is not advancing"),

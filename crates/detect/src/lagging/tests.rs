@@ -130,6 +130,7 @@ fn note_sets_the_severity_and_the_text_of_a_stop() {
         (unreadable(true), Severity::Error, "the real lag is unknown: refused"),
         (unreadable(false), Severity::Warning, "No event has arrived since the first failed read."),
         (LagNote::Unsaved("no row".into()), Severity::Warning, "never read a checkpoint: no row"),
+        (LagNote::Unstarted, Severity::Warning, "The checkpoint is readable, and still at the start of"),
     ] {
         let mut detector = detector();
         let opened =

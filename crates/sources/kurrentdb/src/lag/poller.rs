@@ -32,7 +32,7 @@ use crate::source::Inner;
 
 /// The interval of `tidegate health`, which needs a few rounds to find a trend.
 const SHORT_INTERVAL: Duration = Duration::from_secs(4);
-/// The time for which a round waits for the checkpoint stores.
+/// The time for which a round waits for the checkpoint stores. The next round has the later results.
 const STORE_WAIT: Duration = Duration::from_secs(1);
 /// The time in each round for reading the events that consumers have passed.
 const REVIEW_TIME: Duration = Duration::from_secs(3);
@@ -54,6 +54,7 @@ pub(crate) struct LagPoller {
     interval: Duration,
     started: Instant,
     next: Instant,
+    has_measured: bool,
 }
 
 impl LagPoller {
@@ -82,6 +83,7 @@ impl LagPoller {
             interval,
             started: now,
             next: now,
+            has_measured: false,
         })
     }
 
@@ -113,7 +115,11 @@ impl LagPoller {
 
     async fn measure(&mut self, inspection: Option<&mut Inspection>) {
         let inner = Arc::clone(&self.inner);
-        let wait = if inspection.is_some() { stores::TIMEOUT + STORE_WAIT } else { STORE_WAIT };
+        let is_short_run = inner.metrics.as_ref().is_some_and(|metrics| metrics.is_short_run);
+        // `tidegate check --probe` has only the first round. A short run has several, but no time to wait.
+        let is_first = !std::mem::replace(&mut self.has_measured, true);
+        let wait =
+            if inspection.is_some() || (is_first && !is_short_run) { stores::TIMEOUT + STORE_WAIT } else { STORE_WAIT };
         // The checkpoints come first, so that a healthy one is never beyond the end.
         let mut fetched = self.stores.fetch(&inner.lag, wait).await;
         let session = match self.selector.open(&inner.client, &self.nodes, &self.latest).await {
@@ -130,7 +136,7 @@ impl LagPoller {
         stream::iter(reads).buffer_unordered(CONCURRENCY).count().await;
         self.search(&session).await;
         let mut lookup = Lookup::new(&session.main);
-        let is_short = inspection.is_some() || inner.metrics.as_ref().is_some_and(|metrics| metrics.is_short_run);
+        let is_short = inspection.is_some() || is_short_run;
         self.check_prefixes(&mut lookup, if is_short { usize::MAX } else { PREFIX_CHECKS }).await;
         self.assess();
         if let Some(inspection) = inspection {

@@ -76,7 +76,8 @@ pub(super) async fn describe(
         (reading, _) => reading.to_string(),
     };
     let Some(checkpoint) = watched.valid_checkpoint() else {
-        return inspection.found.push(format!("consumer {name}: no checkpoint; {next}; {reading}"));
+        let checkpoint = if watched.stale.is_some() { "no checkpoint" } else { "checkpoint at the start" };
+        return inspection.found.push(format!("consumer {name}: {checkpoint}; {next}; {reading}"));
     };
     let last = lookup.at(consumer, checkpoint).await.unwrap_or_default();
     let event =

@@ -288,6 +288,32 @@ impl CheckpointStore for InMemory {
     }
 }
 
+/// A consumer that has handled no event, with a store that is slower than a round waits.
+struct Unstarted;
+
+#[async_trait::async_trait]
+impl CheckpointStore for Unstarted {
+    async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
+        tokio::time::sleep(Duration::from_millis(1_200)).await;
+        Ok(None)
+    }
+}
+
+#[tokio::test]
+async fn checkpoint_before_the_first_event_is_read_in_the_first_round() {
+    let mut setup = Setup::new([Consumer::new("a", "$all", Checkpoint::custom(Unstarted))], |streams| {
+        streams.append("order-1", "Placed", "");
+    })
+    .await;
+    assert_eq!(setup.round().await, ["0@order-1"]);
+    assert!(setup.readings[0].age().is_some());
+    let found = setup.source.inspect().await.found.join("\n");
+    assert!(
+        found.contains("a: checkpoint at the start; next event 0@order-1") && found.contains("no event handled yet"),
+        "{found}"
+    );
+}
+
 struct Hanging;
 
 #[async_trait::async_trait]

@@ -61,7 +61,7 @@ impl Watched {
                 Some(LagNote::Unreadable { reason, has_new_events })
             }
             (Some(reason), false) => Some(LagNote::Unsaved(reason)),
-            (None, false) if !is_idle => Some(LagNote::Unsaved("the consumer has saved no position".into())),
+            (None, false) if !is_idle => Some(LagNote::Unstarted),
             _ if is_idle && !has_matched && consumer.selection.has_prefixes() => Some(LagNote::Unmatched),
             _ => self.note.clone(),
         }
