@@ -50,9 +50,6 @@ pub const LINES: &str = "log.lines";
 const INTERRUPTED: [&str; 4] =
     ["FileBeingDeletedException", "ObjectDisposedException", "OperationCanceledException", "TaskCanceledException"];
 
-/// The server wraps this exception in those about damaged files.
-const OUT_OF_MEMORY: &str = "OutOfMemoryException";
-
 /// The kinds whose problem lasts after its log line, until another sign shows its end.
 const LASTING: [&str; 2] = [ScavengeFailed::KIND, auto_scavenge::PLUGIN.kind];
 

@@ -5,5 +5,5 @@ mod figures;
 mod ratio;
 
 pub use self::fallback::{Fallback, Selected};
-pub use self::figures::{ServerFigures, ServerMemory, Usage};
+pub use self::figures::{Heap, ServerFigures, ServerMemory, Usage};
 pub use self::ratio::Ratios;

@@ -19,6 +19,11 @@ const MAX_NODES: usize = 100_000;
 pub(crate) const NEW_LICENSE: &str =
     "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.";
 
+/// The exception of a server whose heap is full. The server can wrap it in those about damaged files.
+pub const OUT_OF_MEMORY: &str = "OutOfMemoryException";
+/// The advice for a full heap. With a higher limit but no memory for it, the kernel would kill the server.
+pub(crate) const MORE_MEMORY: &str = "Give the node more memory, or a higher heap limit if it has memory to spare.";
+
 /// The conditions of a scavenge. Each node begins a new chunk, and exits if it has no room for that.
 pub const SCAVENGE_NEEDS: &str = "needs at least 1 GiB free on each node, and no running backup";
 /// The bytes in [`SCAVENGE_NEEDS`].
@@ -133,6 +138,15 @@ impl<'a> Target<'a> {
     /// Returns the sentence that follows each advice to restart the node. A restart can end the writes while another node has a fault.
     pub(crate) fn check_restart(&self) -> String {
         format!("Before the restart, run `{}`.", self.stop_check())
+    }
+
+    /// Returns the sentences for a task of the leader that has failed for lack of memory. Each node can become the leader.
+    pub(crate) fn add_memory(&self) -> String {
+        format!(
+            "The leader ran out of memory. Give each voting node more memory, or a higher heap limit if it has memory to spare. \
+             Restart one node at a time, and first check it as in `{}`.",
+            self.stop_check()
+        )
     }
 
     /// Returns the sentences that end each advice to let the leader resign, or to restart all its groups. The check comes before

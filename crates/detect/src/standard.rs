@@ -9,7 +9,7 @@ use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, perc
 use crate::kinds::metrics::INODE_USAGE;
 use crate::list;
 use crate::log::StateSize;
-use crate::machine::ServerMemory;
+use crate::machine::{Heap, ServerMemory};
 use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{
@@ -119,18 +119,23 @@ impl Threshold {
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5
     /// minutes below 90 %. Severity: warning, critical from 95 %.
     ///
+    /// The heap of a KurrentDB server has an issue of its own, which is never critical. It opens after three responses in a row
+    /// above the same threshold, with a full collection from each to the next.
+    ///
     /// **Inputs**: `system.memory.used` and `system.memory.total`, from
-    /// [`Sample::memory`](tidegate_event::Sample::memory).
+    /// [`Sample::memory`](tidegate_event::Sample::memory). The KurrentDB source also sends the heap.
     pub fn memory_usage() -> ThresholdBuilder {
         let measure = Measure::of_capacity("tidegate.memory_usage", system::MEMORY_USED, system::MEMORY_TOTAL, "By");
         Self::builder("memory-usage", measure, Rule::at_once(0.90))
             .with_close(Rule::consistently(0.90, CLOSE_AFTER))
             .with_critical(0.95)
             .with_wording(Usage { subject: memory, state: "used" })
-            .with_remedy(
+            .with_refinements(Refinements { has_heap: true, ..Refinements::default() })
+            .with_command(|_| {
                 "Run `top` on the node to find what uses the memory. If it persists, move to a larger instance or \
-                 raise the container's limit, and update `physical_memory` if you have set it.",
-            )
+                 raise the container's limit. If you have set `physical_memory`, keep it at the memory of a voting node."
+                    .to_owned()
+            })
     }
 }
 
@@ -171,6 +176,7 @@ fn memory(resource: &Resource) -> String {
     match resource.part.as_deref() {
         Some(ServerMemory::CONTAINER) => format!("Container memory{}", on(&resource.without_part())),
         Some(ServerMemory::MACHINE) => format!("Machine memory{}", on(&resource.without_part())),
+        Some(Heap::PART) => format!("Heap{}", on(&resource.without_part())),
         _ => format!("Memory{}", on(resource)),
     }
 }

@@ -10,8 +10,9 @@ use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::kinds::payloads::Restarts;
 use crate::list::List;
+use crate::machine::Heap;
 use crate::pair::{Defect, Quotient, Term};
-use crate::remedy::Remedy;
+use crate::remedy::{Remedy, WriteRemedy};
 use crate::resources::{LeftOut, Resources};
 use crate::scope::Parts;
 use crate::sequence::Rules;
@@ -20,6 +21,7 @@ use measure::Part;
 use series::{Crossing, Details, Series};
 
 mod builder;
+mod heap;
 mod measure;
 mod refinements;
 mod rule;
@@ -112,11 +114,18 @@ impl Threshold {
             if self.refinements.exemption == Some(&sample.name) {
                 self.exempt(sample);
             }
-            if let Some(restarts) = sample.payload().filter(|_| self.refinements.counts_starts) {
+            if self.refinements.counts_starts
+                && let Some(restarts) = sample.payload()
+            {
                 self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, _| {
                     series.state.set_restarts(*restarts);
                     Some(())
                 });
+            }
+            if self.refinements.has_heap
+                && let Some(heap) = sample.payload()
+            {
+                self.heap(sample, *heap, findings);
             }
             if let Some(list) = self.list {
                 self.series.observe_list(list, sample, findings);
@@ -223,12 +232,20 @@ impl Threshold {
             cause = format!("The limit was raised from {from} to {to}: {cause}");
         }
         cause.push_str(&note);
-        let evidence = self.measure.evidence(quotient, figures.open, figures.reason);
+        let (evidence, special_remedy): (_, Option<WriteRemedy>) = if self.is_heap(resource) {
+            (heap::evidence(quotient, figures.open), Some(heap::remedy))
+        } else {
+            let unused = figures.denominator - figures.numerator;
+            (
+                self.measure.evidence(quotient, figures.open, figures.reason),
+                self.refinements.remedy(figures.reason, unused),
+            )
+        };
         let condition = if verdict == Crossing::Cleared {
             Condition::Cleared { cause, evidence }
         } else {
             let summary = self.wording.summary(&figures);
-            let remedy = match self.refinements.remedy(figures.reason, figures.denominator - figures.numerator) {
+            let remedy = match special_remedy {
                 Some(write) => self.remedy.text_with(write, sample),
                 None => self.remedy.text(sample),
             };
@@ -242,9 +259,9 @@ impl Threshold {
     fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, details: Option<&'a Details>) -> Figures<'a> {
         let Quotient { value, numerator, denominator } = quotient;
         let lowest = self.series.get(resource).and_then(|series| series.state.history.as_ref()?.lowest);
-        let critical =
-            self.critical.filter(|_| !self.refinements.is_critical_only_after_growth || lowest < Some(value));
-        let is_critical = critical.is_some_and(|critical| value >= critical);
+        let critical = if self.is_heap(resource) { None } else { self.critical };
+        let may_be_critical = !self.refinements.is_critical_only_after_growth || lowest < Some(value);
+        let is_critical = may_be_critical && critical.is_some_and(|critical| value >= critical);
         Figures {
             resource,
             value,
@@ -252,7 +269,7 @@ impl Threshold {
             denominator,
             open: self.rules.open.limit,
             close: self.rules.close.limit,
-            critical: self.critical,
+            critical,
             severity: if is_critical { Severity::Critical } else { self.severity },
             reason: details.and_then(|details| details.reason.as_deref()),
             reporter: details.and_then(|details| details.reporter.as_deref()),
@@ -267,8 +284,9 @@ impl Detector for Threshold {
 
     fn inputs(&self) -> Inputs {
         let list = self.list.into_iter().flat_map(List::metrics).chain(self.refinements.exemption);
-        let inputs =
-            if self.refinements.counts_starts { Inputs::none().with_marker(Restarts::METRIC) } else { Inputs::none() };
+        let markers = [(self.refinements.counts_starts, Restarts::METRIC), (self.refinements.has_heap, Heap::METRIC)];
+        let markers = markers.into_iter().filter_map(|(is_read, name)| is_read.then_some(name));
+        let inputs = markers.fold(Inputs::none(), Inputs::with_marker);
         inputs.with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
     }
 
@@ -302,7 +320,9 @@ impl Detector for Threshold {
             let is_new = self.series.now().is_none_or(|now| now - since < SPIKE);
             Some(PendingIssue { is_observation: has_spikes && is_new, ..pending })
         };
-        self.series.without_issue(cluster).filter_map(pending).collect()
+        // Until its issue opens, a large heap may be only garbage.
+        let series = self.series.without_issue(cluster).filter(|(resource, _)| !self.is_heap(resource));
+        series.filter_map(pending).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

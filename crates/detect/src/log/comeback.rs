@@ -7,6 +7,7 @@ use tidegate_event::{ClusterChange, ClusterState, Name, NodeState};
 
 use crate::consensus::is_member;
 use crate::kinds::commands::RECOVERY;
+use crate::remedy::MORE_MEMORY;
 
 /// How long one process must be a member, in milliseconds: 30 s, less the jitter of the rounds. A node that crashes at each
 /// start can follow the leader for 9 s.
@@ -22,6 +23,7 @@ pub(super) enum Aftermath {
     Damage,
     Crash,
     FullDisk,
+    FullHeap,
     /// The node has deleted records that it had indexed. Few real losses log that they were committed.
     DeletedEvents,
     /// It has deleted only records that it had not indexed.
@@ -35,6 +37,7 @@ impl Aftermath {
             Self::Damage => return None,
             Self::Crash => "To prevent the next crash, read the exception and the log lines before it.".to_owned(),
             Self::FullDisk => "Check that the node's volume now has enough room (`df -h`).".to_owned(),
+            Self::FullHeap => format!("The same crash can happen again. {MORE_MEMORY}"),
             Self::DeletedEvents => format!(
                 "The deleted events may have been acknowledged, so check the latest writes of your clients. To restore events \
                  from a copy, follow {RECOVERY}. {enable}"

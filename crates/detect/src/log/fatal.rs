@@ -3,18 +3,18 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
-use super::OUT_OF_MEMORY;
 use super::comeback::Aftermath;
 use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
 use super::shutdown::Shutdowns;
 use crate::kinds::commands::{RECOVERY, STATUS};
-use crate::remedy::{NEW_LICENSE, Target, WriteRemedy, replace_data};
+use crate::remedy::{MORE_MEMORY, NEW_LICENSE, OUT_OF_MEMORY, Target, WriteRemedy, replace_data};
 use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
 const EXIT: &str = "Exiting with exit code: ";
 const DAMAGED_CHUNK: &str = "A chunk failed its verification, and the node logged a fatal error";
 const FULL_DISK: &str = "The disk was full, and the node logged a fatal error";
+const FULL_HEAP: &str = "The node ran out of memory, and logged a fatal error";
 const TOO_MANY_EVENTS: &str = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
 /// The start of the line about a chunk whose hash is wrong.
 const VERIFICATION: &str = "Verification of chunk";
@@ -72,16 +72,17 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
         return None;
     }
     let text = |part| mentions(record, part);
-    let is_verification = text(VERIFICATION) && !text(OUT_OF_MEMORY);
     let (cause, remedy): (_, Option<WriteRemedy>) = if is_license {
         ("The node shut down because of its license", Some(|_| NEW_LICENSE.to_owned()))
     } else if text("MaxTruncation is set") {
         (TOO_MANY_EVENTS, Some(keep_events))
     } else if text("the disk was full") || text("No space left on device") {
         (FULL_DISK, Some(free_space))
-    } else if is_verification {
+    } else if text(OUT_OF_MEMORY) {
+        (FULL_HEAP, Some(add_memory))
+    } else if text(VERIFICATION) {
         (DAMAGED_CHUNK, Some(replace_data))
-    } else if text("BadChunkInDatabaseException") && !text(OUT_OF_MEMORY) {
+    } else if text("BadChunkInDatabaseException") {
         ("The node could not open a chunk, and logged a fatal error", Some(replace_data))
     } else {
         (explain(record), None)
@@ -97,10 +98,10 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
 }
 
 fn aftermath(cause: &str) -> Aftermath {
-    // Earlier versions only quoted the line about a verification.
-    let is_quoted = cause.contains(VERIFICATION) && !cause.contains(OUT_OF_MEMORY);
     match () {
-        () if cause.starts_with(DAMAGED_CHUNK) || is_quoted => Aftermath::Damage,
+        // Earlier versions only quoted the line.
+        () if cause.starts_with(FULL_HEAP) || cause.contains(OUT_OF_MEMORY) => Aftermath::FullHeap,
+        () if cause.starts_with(DAMAGED_CHUNK) || cause.contains(VERIFICATION) => Aftermath::Damage,
         () if cause.starts_with(FULL_DISK) => Aftermath::FullDisk,
         () if cause.starts_with(TOO_MANY_EVENTS) => Aftermath::DeletedEvents,
         () => Aftermath::Crash,
@@ -115,6 +116,10 @@ fn free_space(_: &Target<'_>) -> String {
     "Free space on the node's full volume (`df -h`), or enlarge it. Never delete database files. Then start the node if it has \
      stopped."
         .to_owned()
+}
+
+fn add_memory(target: &Target<'_>) -> String {
+    format!("{MORE_MEMORY} Then start {} if it has stopped ({STATUS}).", target.node())
 }
 
 fn mentions(record: &LogRecord, part: &str) -> bool {

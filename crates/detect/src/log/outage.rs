@@ -198,13 +198,18 @@ impl Outages {
             .with_remedy(remedy.for_cause(&writer, problem.remedy));
         let unresolved = earlier.filter(|issue| issue.returned.comeback.is_none());
         let former = unresolved.and_then(|issue| Some((issue, issue.details.clone()?, self.aftermath(issue))));
+        let is_crash = match problem.aftermath {
+            Some(Aftermath::Damage) => false,
+            Some(Aftermath::FullHeap) => true,
+            _ => problem.remedy.is_none(),
+        };
         let (details, reason, aftermath) = match former {
             None => (new, Some(reason.into()), problem.aftermath.unwrap_or_else(|| (self.aftermath)(problem.cause))),
             Some((issue, old, left)) if problem.relation == Relation::Consequence && is_no_worse => {
                 (old, issue.reason.clone(), left)
             }
             // A further crash repairs no chunk.
-            Some((_, old, left @ Aftermath::Damage)) if problem.remedy.is_none() && problem.aftermath != Some(left) => {
+            Some((_, old, left @ Aftermath::Damage)) if is_crash => {
                 (IssueDetails { remedy: old.remedy, ..new }, Some(reason.into()), left)
             }
             Some((.., left @ Aftermath::Damage)) => (new, Some(reason.into()), left),

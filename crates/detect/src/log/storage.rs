@@ -5,8 +5,8 @@ use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::comeback::Aftermath;
 use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
-use super::{OUT_OF_MEMORY, archive, is_interrupted};
-use crate::remedy::{WriteRemedy, replace_data};
+use super::{archive, is_interrupted};
+use crate::remedy::{MORE_MEMORY, OUT_OF_MEMORY, WriteRemedy, replace_data};
 use crate::{DetectError, Detector, Finding};
 
 const REBUILD: WriteRemedy = |_| "Let the node rebuild its index, and do not restart it in that time.".to_owned();
@@ -16,8 +16,7 @@ const CHECK_POSITION: WriteRemedy = |_| {
 };
 const CHECK_READ: WriteRemedy =
     |_| "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`".to_owned();
-const CHECK_MEMORY: WriteRemedy =
-    |_| "Check the memory of the node, and its limit. The error shows no damage.".to_owned();
+const ADD_MEMORY: WriteRemedy = |target| format!("The error shows no damage. {MORE_MEMORY} {}", target.check_restart());
 const RAISE_LIMIT: WriteRemedy = |_| {
     "Raise HashCollisionReadLimit on each node, and restart them one by one. In a cluster, run \
      `tidegate health --ok-to-stop NODE` before each restart."
@@ -65,7 +64,7 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     let (summary, cause, remedy) = if starts_with("Error during processing Read") {
         return failed_read(record);
     } else if starts_with("ReadIndex is corrupted") && lacks_memory(record) {
-        ("Index fails", "The node ran out of memory while it loaded its index", Some(CHECK_MEMORY))
+        ("Index fails", "The node ran out of memory while it loaded its index", Some(ADD_MEMORY))
     } else if starts_with("ReadIndex is corrupted") {
         ("Damaged index", "The index is damaged and must be rebuilt, as the node logged", Some(REBUILD))
     } else if starts_with("A hash collision resulted in not finding the last event number") {
@@ -87,7 +86,7 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
     if is_interrupted(record) || archive::is_failed_read(record) || exception.contains("Read size too big") {
         None
     } else if lacks_memory(record) {
-        Some(problem("The node ran out of memory during a read", Some(CHECK_MEMORY)))
+        Some(problem("The node ran out of memory during a read", Some(ADD_MEMORY)))
     } else if record.message.contains("AllEvents")
         && ["InvalidReadException", "ArgumentOutOfRange"].iter().any(|name| exception.contains(name))
     {

@@ -178,7 +178,7 @@ fn describes_a_fatal_error() {
     assert_eq!(details.summary, "Fatal error on node a of cluster orders");
     assert_eq!(
         details.cause,
-        "The node logged a fatal error at 2023-11-14 22:13:20 UTC: Unexpected error in \
+        "The node ran out of memory, and logged a fatal error at 2023-11-14 22:13:20 UTC: Unexpected error in \
          StorageWriterService. Terminating the process... System.OutOfMemoryException: Exception of type \
          'System.OutOfMemoryException' was thrown."
     );
@@ -187,7 +187,7 @@ fn describes_a_fatal_error() {
         cause(&findings[1]),
         "No other fatal error was seen for 10 min, and the node was running at 2023-11-14 22:23:20 UTC."
     );
-    assert!(details.remedy.starts_with("Check whether node a is running"), "{}", details.remedy);
+    assert!(details.remedy.starts_with("Give the node more memory"), "{}", details.remedy);
 }
 
 #[test]
@@ -446,7 +446,7 @@ fn old_lines_before_the_first_tick_do_not_look_like_silence() {
 
 #[test]
 fn issue_of_a_silent_node_keeps_the_logged_cause() {
-    let logged = "The node logged a fatal error at 2023-11-14 22:13:20 UTC: Unexpected error in StorageWriterService. \
+    let logged = "The node ran out of memory, and logged a fatal error at 2023-11-14 22:13:20 UTC: Unexpected error in StorageWriterService. \
                   Terminating the process... System.OutOfMemoryException: Exception of type \
                   'System.OutOfMemoryException' was thrown.";
     let mut detector = NodeFatal::builder().build().expect("valid");

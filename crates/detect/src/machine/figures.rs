@@ -52,6 +52,22 @@ impl ServerMemory {
     pub(crate) const TOLERANCE: f64 = 0.1;
 }
 
+/// The heap of a server in one response.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Heap {
+    /// Its size, which includes garbage, and its limit.
+    pub usage: Usage,
+    /// The number of full collections since the server has started.
+    pub collections: f64,
+}
+
+impl Heap {
+    /// The name of its sample.
+    pub const METRIC: &str = "tidegate.heap";
+    /// The part of a node in its sample and its issue.
+    pub const PART: &str = "heap";
+}
+
 /// The usage of a volume or of memory.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Usage {

@@ -15,7 +15,7 @@ use crate::kinds::metrics::{
     PARKED_REASON, QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
 };
 use crate::list;
-use crate::remedy::{NEW_LICENSE, Target};
+use crate::remedy::{NEW_LICENSE, OUT_OF_MEMORY, Target};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -118,9 +118,14 @@ impl Threshold {
             .with_wording(Faulted)
             .with_subject("status of the projection")
             .with_list(&list::PROJECTIONS)
+            .with_refinements(Refinements {
+                remedies: &[(OUT_OF_MEMORY, |target| {
+                    format!("{} Then {}", target.add_memory(), start_projection(target))
+                })],
+                ..Refinements::default()
+            })
             .with_command(|target| {
-                let enable = target.post("/projection/{projection}/command/enable");
-                format!("Fix the error, such as one in the query, then start the projection: `{enable}`")
+                format!("Fix the error, such as one in the query, then {}", start_projection(target))
             })
     }
 
@@ -349,6 +354,10 @@ impl Wording for License {
     fn limit(&self, limit: f64) -> String {
         LICENSE.limit(limit)
     }
+}
+
+fn start_projection(target: &Target<'_>) -> String {
+    format!("start the projection: `{}`", target.post("/projection/{projection}/command/enable"))
 }
 
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use super::{Standard, Unit, clause, measured};
 use crate::figure::{capitalized, on};
 use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{CONNECTOR_FAILED, CONNECTOR_FAULT, INDEX_STALLED};
+use crate::remedy::{OUT_OF_MEMORY, Target};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
 
@@ -35,12 +36,13 @@ impl Threshold {
             .with_wording(FailedConnector)
             .with_subject("state of the connector")
             .with_list(&list::CONNECTORS)
-            .with_command(|target| {
-                let start = target.post("/connectors/{connector}/start");
-                format!(
-                    "Fix its settings or its destination, then start it: `{start} -H 'Content-Type: application/json'`"
-                )
+            .with_refinements(Refinements {
+                remedies: &[(OUT_OF_MEMORY, |target| {
+                    format!("{} Then {}", target.add_memory(), start_connector(target))
+                })],
+                ..Refinements::default()
             })
+            .with_command(|target| format!("Fix its settings or its destination, then {}", start_connector(target)))
     }
 
     /// Returns the settings of `secondary-index-stalled`: the lag of a node's default secondary index while it makes no
@@ -60,6 +62,13 @@ impl Threshold {
                 )
             })
     }
+}
+
+fn start_connector(target: &Target<'_>) -> String {
+    format!(
+        "start the connector: `{} -H 'Content-Type: application/json'`",
+        target.post("/connectors/{connector}/start")
+    )
 }
 
 #[derive(Debug)]

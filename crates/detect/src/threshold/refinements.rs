@@ -22,7 +22,9 @@ pub(crate) struct Refinements {
     pub(crate) begins_above_zero: bool,
     /// Whether the value counts starts, whose times the source may send.
     pub(crate) counts_starts: bool,
-    /// The causes with a remedy of their own, by the start of their reason.
+    /// Whether the heap of a server is a further part of its node.
+    pub(crate) has_heap: bool,
+    /// The causes with a remedy of their own, by a part of their reason.
     pub(crate) remedies: &'static [(&'static str, WriteRemedy)],
     /// The remedy for a volume without room for a scavenge.
     pub(crate) without_room: Option<WriteRemedy>,
@@ -37,6 +39,9 @@ pub(super) struct History {
     /// The time of the last harmless value, in milliseconds.
     pub(super) exempt_at: Option<i64>,
     pub(super) lowest: Option<f64>,
+    /// The last number of full collections of a heap.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) collections: Option<f64>,
     /// The last reported age, and the sum of those before interruptions.
     last_age: f64,
     earlier_ages: f64,
@@ -47,7 +52,7 @@ pub(super) struct History {
 impl Refinements {
     /// Returns the remedy for `reason`, or for the `unused` part of the capacity, if that has its own.
     pub(super) fn remedy(self, reason: Option<&str>, unused: f64) -> Option<WriteRemedy> {
-        let of_reason = self.remedies.iter().find(|(start, _)| reason.is_some_and(|reason| reason.starts_with(*start)));
+        let of_reason = self.remedies.iter().find(|(part, _)| reason.is_some_and(|reason| reason.contains(*part)));
         of_reason.map(|(_, write)| *write).or(self.without_room.filter(|_| unused < SCAVENGE_ROOM))
     }
 

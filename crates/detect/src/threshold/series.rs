@@ -51,6 +51,10 @@ impl Series {
         self.sequence.since().zip(self.details().reported)
     }
 
+    pub(super) fn end_sequence(&mut self) {
+        self.sequence.end();
+    }
+
     fn is_exempt(&self, at: i64) -> bool {
         self.history.as_ref().is_some_and(|history| history.exempt_at == Some(at))
     }

@@ -7,6 +7,7 @@ use crate::test_util::{Receive, at, cluster, details, gap, node, open_issue, res
 
 mod build;
 mod engine;
+mod heap;
 mod memory;
 mod model;
 mod table;

@@ -172,12 +172,14 @@ impl Never {
 
 fn setup(incident: &DeValue<'_>) -> Setup {
     let source = |key| field(field(incident, "source")?, key);
-    let gibibytes = |size: &DeValue<'_>| size.as_str()?.strip_suffix("GiB")?.parse::<u64>().ok();
+    let bytes = |size: &DeValue<'_>| {
+        Some((size.as_str()?.strip_suffix("GiB")?.parse::<f64>().ok()? * f64::from(1 << 30)) as u64)
+    };
     let hosts =
         |hosts: &DeValue<'_>| hosts.as_array().expect("a list").iter().map(|host| number(host.get_ref())).collect();
     Setup {
         discover: source("discover").and_then(DeValue::as_bool).unwrap_or_default(),
-        physical_memory: source("physical_memory").map(|size| gibibytes(size).expect("a size in GiB") << 30),
+        physical_memory: source("physical_memory").map(|size| bytes(size).expect("a size in GiB")),
         moves: list(incident, "moves").map(hosts).collect(),
         nodes: list(incident, "nodes").map(number).collect(),
         services: list(incident, "services").map(hosts).collect(),

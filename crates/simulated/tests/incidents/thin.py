@@ -17,7 +17,7 @@ FAMILIES = re.compile(
     r"(# TYPE )?(eventstore|kurrentdb)_(statuses|checkpoints|queue_queueing_duration_max_seconds|queue_busy_seconds"
     r"|projection_|persistent_sub_|gc_pause_duration_max_seconds|proc_up_time|sys_disk_bytes|sys_mem_bytes"
     r"|proc_mem_bytes|current_incoming_grpc_calls|incoming_grpc_calls|kestrel_connections|io_events|io_records"
-    r"|elections_count|grpc_method_duration_seconds(_count| ))"
+    r"|elections_count|gc_heap_size_bytes|gc_collection_count|grpc_method_duration_seconds(_count| ))"
 )
 SCOPE = re.compile(r'otel_scope_\w+="[^"]*",?')
 LISTS = re.compile(r"/projections/any|/subscriptions|(/subscriptions/.+)?/info")
@@ -29,13 +29,13 @@ MEMBER_FIELDS = {
 }
 LEVELS = {"Warning", "Error", "Fatal"}
 WORDS = re.compile("scaveng|truncat|readindex|exiting with|shut(ting)? ?down", re.IGNORECASE)
-MEMORY_STEP = 32 << 20
+MEMORY_STEP = 4 << 20
 
 
 def sample(text: str) -> str:
     """Removes the scope and the timestamp. Rounds seconds and memory, whose last digits do not compress."""
     series, value, _ = text.rsplit(" ", 2)
-    if "_mem_bytes" in series:
+    if "_mem_bytes" in series or "_heap_size" in series:
         value = str(round(float(value) / MEMORY_STEP) * MEMORY_STEP)
     elif "_seconds" in series or "_up_time" in series:
         value = f"{float(value):.1f}"

@@ -253,10 +253,23 @@ fn a_lack_of_memory_is_no_damage() {
     let mut site = Site::new();
     site.end(0, &format!("{VERIFICATION} System.OutOfMemoryException"));
     site.run(10);
-    assert!(!site.alert("node-fatal").remedy.contains("aside"));
+    assert!(site.alert("node-fatal").remedy.starts_with("Give the node more memory"));
     site.start(0);
     site.run(40);
     assert!(site.is_back("node-fatal"));
+    assert!(site.alert("node-fatal").remedy.contains("again. Give the node more memory"));
+}
+
+#[test]
+fn more_memory_repairs_no_damage() {
+    let mut site = Site::new();
+    site.end(0, VERIFICATION);
+    site.run(10);
+    site.start(0);
+    site.run(40);
+    site.end(0, "Error in StorageChaser. System.OutOfMemoryException");
+    site.run(10);
+    assert!(site.alert("node-fatal").remedy.contains("aside"));
 }
 
 #[test]

@@ -240,6 +240,8 @@ impl KurrentDbBuilder {
 
     /// Sets the memory in bytes of each node's machine, or the limit of its container. KurrentDB does not report it
     /// from version 25.1 on. Default: unknown. Then `memory-usage` needs an older server or a host source on the node.
+    ///
+    /// It is the memory of a voting node. The source scales it for a read-only replica, by the ratio of their heap limits.
     pub fn with_physical_memory(mut self, bytes: u64) -> Self {
         self.physical_memory = Some(bytes);
         self

@@ -10,14 +10,14 @@ use http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_detect::internal::{CONNECTOR_FAILED, CONNECTOR_FAULT};
+use tidegate_event::Sample;
 use tidegate_event::internal::{Request, Shortage, Supply};
-use tidegate_event::{Sample, text};
 use tokio::time::Instant;
 
 use crate::list::{List, Names, Origin};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
-use crate::projections::REASON_LIMIT;
+use crate::projections::fault_reason;
 use crate::supplies;
 use crate::version::Version;
 
@@ -214,7 +214,7 @@ impl Connector {
 
     fn samples(&self, has_failed: bool, origin: Origin<'_>) -> impl Iterator<Item = Sample> + use<> {
         let name = ("connector", self.id.as_str());
-        let fault = |reason| origin.gauge(CONNECTOR_FAULT, &[name, ("reason", &text::line(reason, REASON_LIMIT))], 1.0);
+        let fault = |reason| origin.gauge(CONNECTOR_FAULT, &[name, ("reason", &fault_reason(reason))], 1.0);
         let fault = self.reason().filter(|_| has_failed).and_then(fault);
         fault.into_iter().chain(origin.gauge(CONNECTOR_FAILED, &[name], f64::from(u8::from(has_failed))))
     }

@@ -8,9 +8,13 @@ use tidegate_event::{ClusterState, Name, NodeState};
 
 use crate::list::Key;
 use crate::projections::links::Links;
+use crate::replica_memory::HeapLimits;
 
 #[derive(Debug, Default)]
-pub(crate) struct Latest(Mutex<Results>);
+pub(crate) struct Latest {
+    results: Mutex<Results>,
+    pub(crate) heap_limits: HeapLimits,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Results {
@@ -52,7 +56,7 @@ impl Results {
 
 impl Latest {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Results> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reads a value of a node; `None` if the last round does not have it.

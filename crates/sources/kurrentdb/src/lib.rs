@@ -101,6 +101,7 @@ mod platform;
 mod poller;
 mod probe;
 mod projections;
+mod replica_memory;
 mod source;
 mod stop_check;
 mod subscriptions;

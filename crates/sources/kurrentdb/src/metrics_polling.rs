@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON, ServerFigures};
+use tidegate_detect::internal::{FAILED_CALLS_REASON, Heap, METRICS_MISSING, METRICS_MISSING_REASON, ServerFigures};
 use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
 use tidegate_event::{Name, Presence, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
@@ -29,8 +29,6 @@ use crate::watchdog::Watchdog;
 
 /// The longest time limit of a request. A shorter interval reduces it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
-/// The reason for a 401 that ends without any action.
-const COPYING: &str = "the node is behind, and accepts the password only once it has copied that part of the log";
 pub(crate) const METRICS: Endpoint = Endpoint {
     path: "/metrics",
     // Every version supports this format, and OpenMetrics has the same content.
@@ -39,6 +37,22 @@ pub(crate) const METRICS: Endpoint = Endpoint {
     limit: Reader::MOST_BYTES,
     not_found: "`DisableStatsOnHttp` is set on the node, its version is below 23.6",
 };
+
+/// The reason why the metrics of a node cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MetricsFailure {
+    /// A 401 that ends without any action.
+    #[error("the node is behind, and accepts the password only once it has copied that part of the log")]
+    Copying,
+    #[error("{0}")]
+    Other(String),
+}
+
+impl MetricsFailure {
+    fn other(error: impl std::fmt::Display) -> Self {
+        Self::Other(error.to_string())
+    }
+}
 
 #[derive(Debug, Clone)]
 pub(crate) struct MetricsSettings {
@@ -183,7 +197,7 @@ impl MetricsPoller {
         let has_failed = result.is_err();
         let mut signals = match result {
             Ok((signals, supplies)) => self.finish(signals, &supplies, None, at),
-            Err(reason) => self.fail(reason, at),
+            Err(failure) => self.fail(&failure, at),
         };
         signals.extend(self.up(!has_failed, at));
         // The clock may have been set back.
@@ -223,14 +237,15 @@ impl MetricsPoller {
         signals
     }
 
-    fn fail(&mut self, reason: String, at: DateTime<Utc>) -> Vec<Signal> {
+    fn fail(&mut self, failure: &MetricsFailure, at: DateTime<Utc>) -> Vec<Signal> {
+        let reason = failure.to_string();
         let signals = vec![self.gap(&reason)];
         self.maintenance = Maintenance::default();
         let has_gossip = self.latest.read(&self.node.name, |node| Some(node.presence == Presence::Up));
         let round = self.latest.lock().at;
         // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
         let is_up = |first| has_gossip.is_none_or(|has_responded| has_responded && round > first);
-        if reason == COPYING || (!self.has_responded && !self.failed_at.is_some_and(is_up)) {
+        if matches!(failure, MetricsFailure::Copying) || (!self.has_responded && !self.failed_at.is_some_and(is_up)) {
             self.reporter = Reporter::default();
             return signals;
         }
@@ -240,8 +255,11 @@ impl MetricsPoller {
     }
 
     /// Requests the metrics, and the lists and the license if they are due.
-    pub(crate) async fn measure(&mut self, at: DateTime<Utc>) -> Result<(Vec<Signal>, Supplies), String> {
-        let scrape = self.scrape(at).await?;
+    pub(crate) async fn measure(&mut self, at: DateTime<Utc>) -> Result<(Vec<Signal>, Supplies), MetricsFailure> {
+        let scrape = self.scrape(at).await;
+        let heap_limit = scrape.as_ref().ok().and_then(|scrape| scrape.figures.memory.heap_limit);
+        self.latest.heap_limits.record(&self.node.name, heap_limit);
+        let scrape = scrape?;
         self.warn_of_skipped(&scrape);
         if self.is_leader(&scrape) {
             self.leader.get_or_insert_with(|| Box::new((Projections::new(), Subscriptions::new(), Connectors::new())));
@@ -250,7 +268,7 @@ impl MetricsPoller {
         }
         let mut supplies = supplies::of_scrape(&scrape, &self.reader, self.leader.is_some());
         let is_whole = is_whole(&scrape);
-        let Scrape { mut samples, originals, missing, statuses, figures, .. } = scrape;
+        let Scrape { mut samples, originals, missing, statuses, figures, heap, .. } = scrape;
         let mut signals = self.new_gaps(&missing);
         let origin = Origin { resource: &self.resource, at };
         if is_whole {
@@ -302,6 +320,9 @@ impl MetricsPoller {
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
         payloads.extend(self.server_figures(figures, at));
+        payloads.extend(
+            heap.map(|heap| Sample::carrying(Heap::METRIC, self.resource.clone().with_part(Heap::PART), heap, at)),
+        );
         signals.reserve(samples.len() + payloads.len() + originals.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);
@@ -333,23 +354,26 @@ impl MetricsPoller {
     }
 
     /// Requests the metrics once.
-    async fn scrape(&mut self, at: DateTime<Utc>) -> Result<Scrape, String> {
+    async fn scrape(&mut self, at: DateTime<Utc>) -> Result<Scrape, MetricsFailure> {
         let response = self.request().await?;
         if let Some(version) = self.latest.read(&self.node.name, |node| node.version.clone()) {
             self.reader.set_version(&version);
         }
-        self.reader
-            .read_needed(&response.body, &response.content_type, &self.demand, at)
-            .map_err(|error| error.to_string())
+        if self.reader.has_physical_memory() {
+            let state = Arc::clone(&self.latest.lock().state);
+            let voters = self.latest.heap_limits.of_voters(&self.node.name, &state, &self.nodes, self.endpoint.timeout);
+            self.reader.set_voters(voters.await);
+        }
+        self.reader.read_needed(&response.body, &response.content_type, &self.demand, at).map_err(MetricsFailure::other)
     }
 
-    async fn request(&mut self) -> Result<Response, String> {
+    async fn request(&mut self) -> Result<Response, MetricsFailure> {
         if self.latest.lock().untrusted.contains(&self.node.name) {
             let error = self.latest.read(&self.node.name, |node| Some(node.error.as_ref()?.to_string()));
-            return Err(error.unwrap_or_else(|| "the node has not joined the cluster".to_owned()));
+            return Err(MetricsFailure::other(error.as_deref().unwrap_or("the node has not joined the cluster")));
         }
         let request = self.client.get(&self.node, &self.endpoint, true);
-        let response = self.watchdog.watch(request, self.client.pace).await.map_err(|error| error.to_string())?;
+        let response = self.watchdog.watch(request, self.client.pace).await.map_err(MetricsFailure::other)?;
         self.has_responded = true;
         let mut latest = self.latest.lock();
         if response.status == http::StatusCode::OK {
@@ -358,10 +382,10 @@ impl MetricsPoller {
         }
         latest.accepting.remove(&self.node.name);
         if response.status == http::StatusCode::UNAUTHORIZED && latest.may_lack_password(&self.node.name) {
-            return Err(COPYING.to_owned());
+            return Err(MetricsFailure::Copying);
         }
         let authenticated = self.client.can_authenticate(&self.node);
-        Err(self.client.describe_failure(&self.node, &self.endpoint, &response, authenticated))
+        Err(MetricsFailure::Other(self.client.describe_failure(&self.node, &self.endpoint, &response, authenticated)))
     }
 
     /// Returns the gaps of the missing figures that were not missing in the last response.

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
-use tidegate_detect::internal::{MISSED_WRITE, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON, TRANSITION};
+use tidegate_detect::internal::{
+    MISSED_WRITE, OUT_OF_MEMORY, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON, TRANSITION,
+};
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Labels, Name, Sample, text};
 
@@ -39,6 +41,15 @@ pub(crate) const POSITION: &str = "kurrentdb.projection_position";
 const PENDING_WRITES: [&str; 2] = ["writePendingEventsBeforeCheckpoint", "writePendingEventsAfterCheckpoint"];
 /// The longest label `reason`.
 pub(crate) const REASON_LIMIT: usize = 300;
+
+/// Shortens the error of a projection or a connector. It keeps the exception that selects the remedy.
+pub(crate) fn fault_reason(error: &str) -> String {
+    let reason = text::line(error, REASON_LIMIT);
+    if error.contains(OUT_OF_MEMORY) && !reason.contains(OUT_OF_MEMORY) {
+        return text::line(&format!("{OUT_OF_MEMORY}: {error}"), REASON_LIMIT);
+    }
+    reason
+}
 
 pub(crate) const NAMES: Names = Names {
     entry: "kurrentdb.projection_listed",
@@ -277,7 +288,7 @@ fn correct(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origi
         let is_current = projection["status"].as_str().is_some_and(|status| status.starts_with(reported));
         if is_current && reported == "Faulted" {
             let words: Vec<&str> = projection["stateReason"].as_str().unwrap_or_default().split_whitespace().collect();
-            let reason = text::line(&words.join(" "), REASON_LIMIT);
+            let reason = fault_reason(&words.join(" "));
             faults.extend(origin.gauge(
                 "kurrentdb.projection_fault",
                 &[("projection", name), ("reason", &reason)],

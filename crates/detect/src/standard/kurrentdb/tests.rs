@@ -114,6 +114,30 @@ fn projection_opens_at_once_with_its_reason_and_belongs_to_the_cluster() {
 }
 
 #[test]
+fn fault_for_lack_of_memory_advises_more_memory_before_the_start() {
+    for (builder, [reason, status], labels) in [
+        (
+            Threshold::projection_faulted(),
+            ["kurrentdb.projection_fault", "kurrentdb.projection_status"],
+            "projection=x;status=Faulted",
+        ),
+        (Threshold::connector_failed(), ["kurrentdb.connector_fault", "kurrentdb.connector_failed"], "connector=x"),
+    ] {
+        let mut detector = build(builder);
+        measure(
+            &mut detector,
+            reason,
+            &format!("{labels};reason=Exception of type 'System.OutOfMemoryException'"),
+            1.0,
+            0,
+        );
+        let opened = measure(&mut detector, status, labels, 1.0, 0);
+        let (first, _) = details(&opened[0]).remedy.split_once("Then start the ").unwrap();
+        assert!(first.contains("more memory") && !first.contains("Fix"), "{first}");
+    }
+}
+
+#[test]
 fn parked_messages_open_after_ten_minutes_and_close_at_zero() {
     let mut detector = build(Threshold::subscription_parked());
     let mut parked = |messages: f64, minutes: i64| {

@@ -114,16 +114,21 @@ fn describes_memory_usage() {
 #[test]
 fn remedies_name_a_tool_that_finds_the_cause() {
     for (subject, figures, remedy, rest) in [
-        (CORE_LOAD, (9.2, 4.0), "Run `top` on the node to find what causes the load.", ", and update `physical_cores`"),
+        (
+            CORE_LOAD,
+            (9.2, 4.0),
+            "Run `top` on the node to find what causes the load.",
+            ", and update `physical_cores` if you have set it.",
+        ),
         (
             MEMORY_USAGE,
             (15.0, 16.0),
             "Run `top` on the node to find what uses the memory.",
-            " or raise the container's limit, and update `physical_memory`",
+            " or raise the container's limit. If you have set `physical_memory`, keep it at the memory of a voting node.",
         ),
     ] {
         let findings = findings(subject, &[figures]);
-        let expected = format!("{remedy} If it persists, move to a larger instance{rest} if you have set it.");
+        let expected = format!("{remedy} If it persists, move to a larger instance{rest}");
         assert_eq!(&*details(&findings[0]).remedy, expected);
     }
 }

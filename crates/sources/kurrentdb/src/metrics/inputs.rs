@@ -33,6 +33,7 @@ pub(crate) fn must_be_finite(name: &str) -> bool {
 /// Returns whether the source or the router reads the metric `name`, even if no detector or integration selects it.
 pub(crate) fn is_input(name: &str) -> bool {
     name.starts_with("kurrentdb.sys_")
+        || matches!(name, "kurrentdb.gc_collection_count" | "kurrentdb.gc_heap_size_bytes")
         || matches!(name, "kurrentdb.proc_mem_bytes" | "kurrentdb.statuses")
         || must_be_finite(name)
 }

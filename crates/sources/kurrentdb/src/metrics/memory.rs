@@ -1,9 +1,10 @@
-use tidegate_detect::internal::{ServerMemory, Usage};
+use tidegate_detect::internal::{Heap, ServerMemory, Usage};
 use tidegate_event::figure;
 use tidegate_event::internal::system;
 
 use super::Figure;
 use super::standard_samples::StandardSamples;
+use crate::replica_memory::ReplicaScale;
 use crate::version::Version;
 
 /// The share of a container's memory limit that versions up to 25.0 report as the total.
@@ -19,6 +20,9 @@ pub(crate) struct MemoryValues {
     pub(crate) total: Option<f64>,
     /// The memory of the server's process.
     pub(crate) working_set: Option<f64>,
+    /// The size of the heap, and the number of its full collections.
+    pub(crate) heap_size: Option<f64>,
+    pub(crate) collections: Option<f64>,
     /// The names of the metrics are those of a version up to 24.10.
     pub(crate) is_legacy: bool,
 }
@@ -31,14 +35,19 @@ pub(crate) struct ContainerDetector {
 }
 
 impl MemoryValues {
+    pub(crate) fn heap(self) -> Option<Heap> {
+        Some(Heap { usage: Usage { used: self.heap_size?, size: self.total? }, collections: self.collections? })
+    }
+
     /// Adds the samples, or the missing figures.
     pub(crate) fn add_to(
         self,
         output: &mut StandardSamples<'_>,
         version: Option<Version>,
         container: &mut ContainerDetector,
+        replica: &mut ReplicaScale,
     ) {
-        let configured = output.options.physical_memory.map(|bytes| bytes as f64);
+        let configured = output.options.physical_memory.map(|bytes| bytes as f64 * replica.update(self.total));
         let is_reliable = version.map_or(self.is_legacy, Version::reports_total_memory);
         let total = configured.or(self.total.filter(|_| is_reliable));
         let process = total

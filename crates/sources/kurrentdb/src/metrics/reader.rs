@@ -50,6 +50,15 @@ impl Reader {
         self.version = Version::parse(version);
     }
 
+    /// Sets the heap limit of the voting nodes, by which a read-only replica scales the configured memory.
+    pub(crate) fn set_voters(&mut self, heap_limit: Option<f64>) {
+        self.history.replica.voters = heap_limit;
+    }
+
+    pub(crate) fn has_physical_memory(&self) -> bool {
+        self.options.physical_memory.is_some()
+    }
+
     /// Returns the standard figures that will be missing in every response, to validate a configuration.
     pub fn missing_figures(&self) -> Vec<MissingFigure> {
         let is_missing = self.options.is_standard && self.options.physical_cores.is_none();
@@ -147,6 +156,7 @@ impl Reader {
         if scrape.is_leader() == Some(false) {
             scrape.samples.retain(|sample| !names::is_of_leader(&sample.name));
         }
+        scrape.heap = machine.memory.heap();
         let standard = machine.into_samples(&self.options, self.version, &mut self.history, at);
         scrape.figures = standard.figures;
         if self.options.is_standard {

@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::ServerFigures;
+use tidegate_detect::internal::{Heap, ServerFigures};
 use tidegate_event::{Name, Sample};
 use tidegate_exposition::LineError;
 
@@ -15,6 +15,7 @@ pub struct Scrape {
     pub(crate) originals: Vec<Sample>,
     /// The values of the standard samples, also if these are disabled.
     pub(crate) figures: ServerFigures,
+    pub(crate) heap: Option<Heap>,
     /// The standard figures that the server does not report and no option provides, each once. Empty if standard
     /// samples are disabled.
     pub missing: Vec<MissingFigure>,

@@ -10,6 +10,7 @@ use super::live_volumes::LiveVolumes;
 use super::memory::{ContainerDetector, MemoryValues};
 use super::names::Metric;
 use super::{Figure, MissingFigure, ReaderOptions};
+use crate::replica_memory::ReplicaScale;
 use crate::texts;
 use crate::version::Version;
 
@@ -23,7 +24,7 @@ const VOLUME_LIMIT: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct MachineValues {
     load: [Option<f64>; 3],
-    memory: MemoryValues,
+    pub(crate) memory: MemoryValues,
     /// The used and total bytes, by mount point.
     volumes: BTreeMap<String, [Option<f64>; 2]>,
     /// The server reports that it cannot find its volume.
@@ -35,6 +36,7 @@ pub(crate) struct MachineValues {
 pub(crate) struct History {
     volumes: LiveVolumes,
     container: ContainerDetector,
+    pub(crate) replica: ReplicaScale,
 }
 
 /// The standard samples of one response.
@@ -47,7 +49,7 @@ pub(crate) struct StandardSamples<'a> {
 }
 
 impl MachineValues {
-    /// Adds a sample of the server. Returns `false` if standard samples do not depend on it.
+    /// Adds a sample of the server. Returns whether standard samples replace it.
     pub(crate) fn add(&mut self, metric: &Metric<'_>, sample: &ServerSample<'_>) -> bool {
         if !metric.is_own {
             return false;
@@ -73,6 +75,16 @@ impl MachineValues {
             "proc_mem_bytes" => {
                 if label("kind") == "working-set" {
                     self.memory.working_set = value;
+                }
+                return false;
+            }
+            "gc_heap_size_bytes" => {
+                self.memory.heap_size = value;
+                return false;
+            }
+            "gc_collection_count" => {
+                if label("generation") == "gen2" {
+                    self.memory.collections = value;
                 }
                 return false;
             }
@@ -113,7 +125,7 @@ impl MachineValues {
             None => output.missing.push(missing_cores()),
         }
         self.add_load(&mut output);
-        self.memory.add_to(&mut output, version, &mut history.container);
+        self.memory.add_to(&mut output, version, &mut history.container, &mut history.replica);
         self.add_filesystems(&mut output, version, &mut history.volumes);
         output.missing.sort_by_key(|missing| missing.figure);
         output
