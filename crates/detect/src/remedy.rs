@@ -21,8 +21,10 @@ pub(crate) const NEW_LICENSE: &str =
 
 /// The exception of a server whose heap is full. The server can wrap it in those about damaged files.
 pub const OUT_OF_MEMORY: &str = "OutOfMemoryException";
-/// The advice for a full heap. With a higher limit but no memory for it, the kernel would kill the server.
-pub(crate) const MORE_MEMORY: &str = "Give the node more memory, or a higher heap limit if it has memory to spare.";
+/// The advice for a full heap. With a higher limit but no memory for it, the kernel would kill the server. A replica with its own
+/// limit would seem to have more memory.
+pub(crate) const MORE_MEMORY: &str =
+    "Give the node more memory, or all nodes a higher heap limit if they have memory to spare.";
 
 /// The conditions of a scavenge. Each node begins a new chunk, and exits if it has no room for that.
 pub const SCAVENGE_NEEDS: &str = "needs at least 1 GiB free on each node, and no running backup";
@@ -143,8 +145,8 @@ impl<'a> Target<'a> {
     /// Returns the sentences for a task of the leader that has failed for lack of memory. Each node can become the leader.
     pub(crate) fn add_memory(&self) -> String {
         format!(
-            "The leader ran out of memory. Give each voting node more memory, or a higher heap limit if it has memory to spare. \
-             Restart one node at a time, and first check it as in `{}`.",
+            "The leader ran out of memory. Give each voting node more memory, or all nodes a higher heap limit if they have memory \
+             to spare. Before each restart, run `{}`, with the address of that node.",
             self.stop_check()
         )
     }

@@ -119,7 +119,7 @@ impl Threshold {
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5
     /// minutes below 90 %. Severity: warning, critical from 95 %.
     ///
-    /// The heap of a KurrentDB server has an issue of its own, which is never critical. It opens after three responses in a row
+    /// The heap of a KurrentDB server has an issue of its own, without the critical threshold. It opens after three responses in a row
     /// above the same threshold, with a full collection from each to the next.
     ///
     /// **Inputs**: `system.memory.used` and `system.memory.total`, from

@@ -59,6 +59,12 @@ impl Latest {
         self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the state after the last round, and its time.
+    pub(crate) fn round(&self) -> (Arc<ClusterState>, DateTime<Utc>) {
+        let results = self.lock();
+        (Arc::clone(&results.state), results.at)
+    }
+
     /// Reads a value of a node; `None` if the last round does not have it.
     pub(crate) fn read<T>(&self, name: &Name, value: impl FnOnce(&NodeState) -> Option<T>) -> Option<T> {
         self.lock().state.node(name).and_then(value)

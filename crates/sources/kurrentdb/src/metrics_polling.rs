@@ -22,6 +22,7 @@ use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape, is_of
 use crate::node::Node;
 use crate::node_client::{Endpoint, INFO, NodeClient};
 use crate::projections::{Leader, Projections, REASON_LIMIT};
+use crate::replica_memory::Members;
 use crate::subscriptions::{ParkedReasons, Subscriptions};
 use crate::supplies::{self, Reporter, Supplies};
 use crate::texts;
@@ -258,7 +259,7 @@ impl MetricsPoller {
     pub(crate) async fn measure(&mut self, at: DateTime<Utc>) -> Result<(Vec<Signal>, Supplies), MetricsFailure> {
         let scrape = self.scrape(at).await;
         let heap_limit = scrape.as_ref().ok().and_then(|scrape| scrape.figures.memory.heap_limit);
-        self.latest.heap_limits.record(&self.node.name, heap_limit);
+        self.latest.heap_limits.record(&self.node.name, heap_limit, at);
         let scrape = scrape?;
         self.warn_of_skipped(&scrape);
         if self.is_leader(&scrape) {
@@ -360,8 +361,9 @@ impl MetricsPoller {
             self.reader.set_version(&version);
         }
         if self.reader.has_physical_memory() {
-            let state = Arc::clone(&self.latest.lock().state);
-            let voters = self.latest.heap_limits.of_voters(&self.node.name, &state, &self.nodes, self.endpoint.timeout);
+            let (state, round) = self.latest.round();
+            let members = Members { state: &state, at: round, polled: &self.nodes };
+            let voters = self.latest.heap_limits.of_voters(&self.node.name, members, self.endpoint.timeout);
             self.reader.set_voters(voters.await);
         }
         self.reader.read_needed(&response.body, &response.content_type, &self.demand, at).map_err(MetricsFailure::other)

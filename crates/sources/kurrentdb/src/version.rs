@@ -1,5 +1,8 @@
 use std::fmt;
 
+/// The share of a container's memory limit that versions up to 25.0 report as the total.
+pub(crate) const CONTAINER_HEAP_SHARE: f64 = 0.75;
+
 /// A version of the server: major, minor and patch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Version(pub(crate) u32, pub(crate) u32, pub(crate) u32);
@@ -24,6 +27,11 @@ impl Version {
     /// Returns whether the server reports the total memory of its machine.
     pub(crate) fn reports_total_memory(self) -> bool {
         self < Self(25, 1, 0)
+    }
+
+    /// Returns the shares of its memory that the server has as its heap limit by default.
+    pub(crate) fn heap_shares(self) -> &'static [f64] {
+        if self.reports_total_memory() { &[CONTAINER_HEAP_SHARE, 1.0] } else { &[0.6] }
     }
 }
 

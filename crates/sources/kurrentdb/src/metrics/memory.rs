@@ -5,10 +5,8 @@ use tidegate_event::internal::system;
 use super::Figure;
 use super::standard_samples::StandardSamples;
 use crate::replica_memory::ReplicaScale;
-use crate::version::Version;
+use crate::version::{CONTAINER_HEAP_SHARE, Version};
 
-/// The share of a container's memory limit that versions up to 25.0 report as the total.
-const REPORTED_SHARE: f64 = 0.75;
 /// The share of the total by which the server's memory must exceed that of all programs to prove a limit.
 const MARGIN: f64 = 0.1;
 
@@ -47,12 +45,12 @@ impl MemoryValues {
         container: &mut ContainerDetector,
         replica: &mut ReplicaScale,
     ) {
-        let configured = output.options.physical_memory.map(|bytes| bytes as f64 * replica.update(self.total));
+        let configured = output.options.physical_memory.map(|bytes| replica.memory(bytes as f64, self.total, version));
         let is_reliable = version.map_or(self.is_legacy, Version::reports_total_memory);
         let total = configured.or(self.total.filter(|_| is_reliable));
         let process = total
             .zip(self.working_set)
-            .map(|(total, used)| Usage { used, size: configured.unwrap_or(total / REPORTED_SHARE) });
+            .map(|(total, used)| Usage { used, size: configured.unwrap_or(total / CONTAINER_HEAP_SHARE) });
         let is_limited = total.is_some_and(|total| container.detect(self, total, configured.is_some()));
         let free = self.free.filter(|_| !version.is_some_and(Version::reports_unused_memory));
         output.figures.memory = ServerMemory {
