@@ -61,6 +61,15 @@ pub(crate) struct Channel {
     id: Arc<Mutex<Option<String>>>,
 }
 
+/// The relation of an earlier message's channel to a configured one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Relation {
+    Same,
+    /// The name may lead to another channel by now, such as in another workspace.
+    SameName,
+    Former,
+}
+
 impl Channel {
     pub(crate) fn new(configured: String) -> Result<Self, SettingError> {
         let id = if is_id(&configured) {
@@ -80,6 +89,17 @@ impl Channel {
     /// Returns the ID or name in the settings.
     pub(crate) fn configured(&self) -> &str {
         &self.configured
+    }
+
+    /// Compares it with the channel `id`, which was configured as `name` when the message was posted.
+    pub(crate) fn relation(&self, id: &str, name: Option<&str>) -> Relation {
+        match name {
+            _ if self.configured == id => Relation::Same,
+            _ if is_id(&self.configured) => Relation::Former,
+            Some(name) if name != self.configured => Relation::Former,
+            // Receipts of earlier versions have no name.
+            _ => Relation::SameName,
+        }
     }
 
     pub(crate) fn has_id(&self) -> bool {

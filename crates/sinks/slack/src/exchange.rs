@@ -10,7 +10,7 @@ use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, Step, url_encoded};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt, SinkError, SinkErrorKind};
 
-use crate::channel::{self, Channel, Channels};
+use crate::channel::{self, Channel, Channels, Relation};
 use crate::pace::Counted;
 use crate::payload::{Layout, Tag, edited_message, message, moved_message, new_location, reply_text};
 use crate::response::{
@@ -97,7 +97,14 @@ impl Bot<'_> {
                 let request = self.leave(&prior, &delivery.event, new_location(&delivery.event)).harmless().build()?;
                 Ok(Step::send(Counted { method: Method::Update, further: false }.on(request)))
             }
-            reply => after_move(reply),
+            reply => {
+                if let Some(failed @ Reply::Failed(error)) = &reply
+                    && !may_succeed_later(failed)
+                {
+                    log_lost_edit(&delivery.event, &prior, error);
+                }
+                after_move(reply)
+            }
         }
     }
 }
@@ -237,6 +244,10 @@ impl<'a> Exchange<'a> {
                 self.use_default_channel().map(|()| None)
             }
             (Action::Post, Reply::Rejected(_)) if self.selected.is_some() => self.use_default_channel().map(|()| None),
+            (Action::Edit(id) | Action::Reply(id), Reply::Failed(error)) if is_refusal(&error, response) => {
+                let id = id.clone();
+                self.handle_refusal(id, error)
+            }
             (_, Reply::Failed(error)) => Err(error),
             (Action::Reply(_), Reply::NotEditable(_) | Reply::InvalidLayout(_) | Reply::Rejected(_))
                 if self.delivery.must_notify() =>
@@ -262,6 +273,21 @@ impl<'a> Exchange<'a> {
             (_, Reply::NotEditable(reason) | Reply::InvalidLayout(reason) | Reply::Rejected(reason)) => {
                 Ok(Some(Outcome::Rejected(reason)))
             }
+        }
+    }
+
+    /// Decides what follows if Slack refuses the channel of an earlier message, so that only the present one pauses the sink.
+    fn handle_refusal(&mut self, id: MessageId, error: SinkError) -> Result<Option<Outcome>, SinkError> {
+        let is_closed = matches!(&*self.delivery.event, Event::Issue(issue) if issue.is_closed());
+        match self.channel().relation(&id.channel, MessageId::prior(self.delivery).default.as_deref()) {
+            Relation::Same => Err(error),
+            Relation::Former if is_closed => {
+                log_lost_edit(&self.delivery.event, &id, &error);
+                let note = format!("not edited in its former channel: {}", error.context());
+                Ok(Some(Outcome::Accepted(Receipt::new(&id).ok().map(|receipt| receipt.with_note(note)))))
+            }
+            // The post shows whether the present channel works.
+            Relation::Former | Relation::SameName => self.replace(id.ts).map(|()| None),
         }
     }
 
@@ -303,6 +329,10 @@ impl<'a> Exchange<'a> {
         };
         let channel = body.channel.unwrap_or_else(|| self.channel().id_or_name());
         self.channel().set_id(&channel);
+        let prior = MessageId::prior(self.delivery);
+        if self.not_editable.contains(&prior.ts) && prior.channel != channel {
+            log_lost_edit(&self.delivery.event, &prior, &"its channel is no longer available");
+        }
         let id = MessageId::new(channel, ts, severity(&self.delivery.event));
         Ok(Outcome::Accepted(self.receipt(id)))
     }
@@ -485,6 +515,16 @@ fn needs_reply(delivery: &Delivery, updates: Updates) -> bool {
 
 fn is_temporary(error: &SinkError) -> bool {
     matches!(error.kind(), SinkErrorKind::Unavailable | SinkErrorKind::Unconfirmed | SinkErrorKind::Unreachable)
+}
+
+/// Returns whether an error lasts, and may concern only one channel.
+fn is_refusal(error: &SinkError, response: &Response<Bytes>) -> bool {
+    !is_temporary(error) && error.kind() != SinkErrorKind::Throttled && !refuses_token(response)
+}
+
+fn log_lost_edit(event: &Event, id: &MessageId, error: &dyn std::fmt::Display) {
+    let issue = if let Event::Issue(issue) = event { Some(issue.key.id()) } else { None };
+    tracing::warn!(issue, channel = id.channel, %error, "cannot edit a message in a former Slack channel; it stays as it is");
 }
 
 pub(crate) fn may_succeed_later(reply: &Reply) -> bool {

@@ -3,13 +3,14 @@
 use bytes::Bytes;
 use http::Response;
 use serde_json::{Value, json};
+use tidegate_base::Secret;
 use tidegate_event::{Acknowledgement, IssueEvent, Severity};
 use tidegate_http::{Dialect as _, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt};
-use tidegate_sink_slack::Slack;
+use tidegate_sink_slack::{Slack, SlackSink};
 use tidegate_testkit::sample::{self, Episode};
 
-use crate::common::{CHANNEL, bot, error, now, ok, response, webhook};
+use crate::common::{CHANNEL, TOKEN, bot, error, now, ok, response, webhook};
 
 fn body(slack: &Slack, delivery: &Delivery, fields: &FieldValues, responses: &[Response<Bytes>]) -> Value {
     match slack.step_with_fields(delivery, fields, responses, now()) {
@@ -184,5 +185,35 @@ fn the_next_delivery_repeats_a_failed_request_to_the_old_channel() {
         let responses = [accepted.clone(), accepted];
         assert_moved(&body(&slack, &close, &pager, &responses[..before]), Some(old), "#pager");
         assert!(!receipt(&slack, &close, &pager, &responses).as_str().contains("left"));
+    }
+}
+
+#[test]
+fn only_the_present_channel_pauses_the_sink() {
+    let sink = |channel| {
+        SlackSink::builder().with_channel(channel).with_token(Secret::literal(TOKEN)).build_dialect().expect("valid")
+    };
+    let (episode, none) = (Episode::new("disk-usage"), FieldValues::new());
+    for (before, after, is_closed, codes, expected) in [
+        ("C0DB", "C0DB", true, &["is_archived"][..], "error"),
+        ("C0DB", "C0NEW", true, &["is_archived"], "done"),
+        ("C0DB", "C0NEW", true, &["team_access_not_granted"], "done"),
+        ("#db", "#new", true, &["not_in_channel"], "done"),
+        ("C0DB", "C0NEW", true, &["internal_error"], "error"),
+        ("C0DB", "C0NEW", true, &["token_revoked"], "error"),
+        ("C0DB", "C0NEW", false, &["is_archived"], "C0NEW"),
+        // The token may belong to another workspace.
+        ("#db", "#db", true, &["channel_not_found"], "#db"),
+        ("#db", "#db", true, &["is_archived", "is_archived"], "error"),
+    ] {
+        let prior = receipt(&sink(before), &sample::delivery(episode.open()), &none, &[posted_in_db()]);
+        let delivery = sample::delivery(if is_closed { episode.close() } else { episode.update() }).with_prior(prior);
+        let responses: Vec<_> = codes.iter().map(|code| error(code)).collect();
+        let result = match sink(after).step(&delivery, &responses, now()) {
+            Ok(Step::Done(Outcome::Accepted(_))) => json!("done"),
+            Ok(_) => body(&sink(after), &delivery, &none, &responses)["channel"].clone(),
+            Err(_) => json!("error"),
+        };
+        assert_eq!(result, expected, "{before} {after} {codes:?}");
     }
 }
