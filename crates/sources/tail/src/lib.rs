@@ -38,10 +38,12 @@
 //! - **Each line is read**, through every usual rotation, appends after a restart of the server, and restarts of the
 //!   agent. Every intake has a cursor with the position in each file. Lines that the router has not acknowledged are read
 //!   again.
-//! - **Positions are identified** by the first KiB of the file and the KiB before them. If these bytes have changed, or
+//! - **Positions are identified** by the first KiB of the file and the KiB before them. If these bytes were replaced, or
 //!   the file is shorter, it is read from the start. The rest of the former content is read from the file that was
 //!   renamed, copied or compressed with gzip, if its name begins like the former one, up to the first dot. For a symbolic
 //!   link, these files are next to its target. A file that is removed is read to its end.
+//! - **Overwritten lines are read** within the last 64 KiB before the position, if the start of the file is the same. A
+//!   torn rest of a former line can arrive too. This needs the source to run at that time, and to follow at most 256 logs.
 //! - **Lines are in order**: the files of a series are read one after the other, each to its end. A busy series delays
 //!   no other.
 //! - **Lines are read within a second**: the source checks the files every 250 ms, or every 500 ms after ten idle

@@ -59,12 +59,17 @@ impl FilePosition {
             return Ok(false);
         }
         // Otherwise `before` begins at the start of the file.
-        if self.head > 0 && (self.offset > EDGE as u64 || self.before.is_none()) {
-            let mut head = Vec::new();
-            file.read_at(0, self.head, &mut head)?;
-            return Ok(head.len() == self.head && digest(&head) == self.digest);
+        if self.offset > EDGE as u64 || self.before.is_none() { self.has_same_head(file) } else { Ok(true) }
+    }
+
+    /// Returns whether the identifying bytes at the start of the file are still the same.
+    pub(super) fn has_same_head(&self, file: &Handle) -> io::Result<bool> {
+        if self.head == 0 {
+            return Ok(true);
         }
-        Ok(true)
+        let mut head = Vec::new();
+        file.read_at(0, self.head, &mut head)?;
+        Ok(head.len() == self.head && digest(&head) == self.digest)
     }
 
     /// Returns whether `file` has the same content up to the offset.

@@ -132,7 +132,8 @@ impl Follower {
             }
             // Each batch starts after the group that filled the last one, so that a busy one does not delay the others.
             self.next_group = (self.next_group + usize::from(index > 0)) % groups.len();
-            restarted.extend(self.read_group(groups[self.next_group].clone(), &mut batch, now));
+            let group = groups[self.next_group].clone();
+            restarted.extend(self.read_group(group, groups.len() <= OPEN_LIMIT, &mut batch, now));
         }
         self.next_group = self.next_group.wrapping_add(1);
         if !restarted.is_empty() {
@@ -175,9 +176,12 @@ impl Follower {
     }
 
     /// Reads the files of a group, each to its end before the next. Returns the index of a file that has begun again.
-    fn read_group(&mut self, group: Range<usize>, batch: &mut Batch, now: Now) -> Option<usize> {
+    ///
+    /// `has_memory`: the source has few enough groups to look for overwritten lines in each.
+    fn read_group(&mut self, group: Range<usize>, has_memory: bool, batch: &mut Batch, now: Now) -> Option<usize> {
         for index in group.clone() {
             let is_finished = index + 1 < group.end || self.files.get(index)?.gone_since.is_some();
+            self.files.get_mut(index)?.watch_overwrites(has_memory && !is_finished);
             match self.read_file(index, batch, now, is_finished) {
                 Some(Stop::BatchFull) => return None,
                 Some(Stop::IncompleteLine) if is_finished => return None,

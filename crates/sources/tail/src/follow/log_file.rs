@@ -12,6 +12,7 @@ use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp, digest, is_removed};
 use super::follower::Opener;
 use super::handle::Handle;
+use super::overwritten::Recent;
 use super::pod::Pod;
 use crate::clef::Recognition;
 use crate::decode::LENGTH_LIMIT;
@@ -47,6 +48,8 @@ pub(super) struct LogFile {
     has_reported_format: bool,
     pub(super) recognition: Recognition,
     pub(super) pod: Option<Pod>,
+    /// `None` unless a program may still write over its last lines.
+    recent: Option<Recent>,
     /// Kept open while the file changes, so that a file that is removed can be read to its end.
     pub(super) handle: Option<Handle>,
 }
@@ -77,6 +80,7 @@ impl LogFile {
             is_pending: true,
             held_since: None,
             has_reported_format: false,
+            recent: None,
             handle: None,
         }
     }
@@ -90,6 +94,12 @@ impl LogFile {
     pub(super) fn restart(&mut self) {
         self.position.restart();
         self.held_since = None;
+        self.recent = None;
+    }
+
+    /// Sets whether it looks for overwritten lines, which takes 64 KiB of memory.
+    pub(super) fn watch_overwrites(&mut self, is_watched: bool) {
+        self.recent = is_watched.then(|| self.recent.take().unwrap_or_default());
     }
 
     /// Returns whether there is more to read, even if the file does not change.
@@ -125,13 +135,16 @@ impl LogFile {
             file
         };
         let stamp = Stamp::new(&file.metadata()?);
-        if self.read.is_some_and(|read| read != stamp) {
+        let has_changed = self.read.is_some_and(|read| read != stamp);
+        if has_changed {
             self.changed_at = now.since_start;
         }
         let stop = if self.is_pending || self.read != Some(stamp) {
             self.is_pending = true;
             self.read = Some(stamp);
-            self.read_from(&file, parser, batch, buffer, now, is_finished)
+            // A file can also grow between two reads in which earlier lines are overwritten.
+            let compared = if has_changed { self.read_overwritten(&file, parser, batch, now) } else { Ok(false) };
+            compared.and_then(|_| self.read_from(&file, parser, batch, buffer, now, is_finished))
         } else {
             Ok(Stop::EndOfFile)
         };
@@ -155,12 +168,18 @@ impl LogFile {
             file.read_at(self.position.offset - edge as u64, edge + length, buffer)?;
             // After reading, so that the bytes cannot be those of another content.
             if !self.position.is_valid(file, buffer)? {
+                if self.read_overwritten(file, parser, batch, now)? {
+                    continue;
+                }
                 return Ok(Stop::OtherContent);
             }
             if self.position.offset == 0
                 && let Some(reason) = not_text(buffer)
             {
                 return Ok(Stop::NotText(reason));
+            }
+            if let Some(recent) = &mut self.recent {
+                recent.fill(file, self.position.offset)?;
             }
             self.position.modified = self.read.map_or(0, Stamp::seconds);
             let mut bytes = buffer.get(edge..).unwrap_or_default();
@@ -185,6 +204,9 @@ impl LogFile {
             let held_since = self.held_since.filter(|_| consumed == 0).unwrap_or(now.since_start);
             self.held_since = (!has_all).then_some(held_since);
             let is_null = consumed == CHUNK && bytes.iter().all(|byte| *byte == 0);
+            if let Some(recent) = &mut self.recent {
+                recent.add(self.position.offset, buffer.get(edge..edge + consumed).unwrap_or_default());
+            }
             self.position.advance(consumed, buffer);
             if is_null {
                 self.position.skip_hole(file);
@@ -196,6 +218,33 @@ impl LogFile {
             length = if consumed == 0 { LENGTH_LIMIT + CHUNK } else { CHUNK };
         }
         Ok(Stop::BatchFull)
+    }
+
+    /// Adds the lines that were written over others. Returns whether the bytes before the position have changed in that way.
+    fn read_overwritten(
+        &mut self,
+        file: &Handle,
+        parser: &mut Parser,
+        batch: &mut Batch,
+        now: Now,
+    ) -> io::Result<bool> {
+        let Some(recent) = &mut self.recent else { return Ok(false) };
+        let Some(runs) = recent.overwritten(file, &mut self.position)? else { return Ok(false) };
+        // The position has a new digest, so the batch needs a cursor.
+        batch.bytes += 1;
+        parser.swap_recognition(&mut self.recognition);
+        for run in &runs {
+            let mut rest = run.as_slice();
+            while !rest.is_empty()
+                && let Some(parsed) = parser.next(rest, End::Abandoned, now.at)
+            {
+                parsed.record.into_iter().chain(parsed.others).for_each(|record| self.add(record, parser, batch));
+                rest = rest.get(parsed.bytes.max(1)..).unwrap_or_default();
+            }
+            batch.bytes += run.len();
+        }
+        parser.swap_recognition(&mut self.recognition);
+        Ok(true)
     }
 
     /// Returns how much of `bytes`, the end of the file, can be parsed, and whether more is expected.

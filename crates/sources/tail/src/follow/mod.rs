@@ -11,6 +11,7 @@ mod handle;
 mod log_file;
 mod moved;
 mod opening;
+mod overwritten;
 mod pod;
 mod report;
 mod rotated;

@@ -74,6 +74,70 @@ fn append(path: &Path, text: &str) {
     file.write_all(text.as_bytes()).expect("written");
 }
 
+fn lines(name: &str, numbers: std::ops::Range<usize>) -> Vec<String> {
+    numbers.map(|number| format!("12:00:00 {name} {number} {}", "x".repeat(1 + number * 7 % 90))).collect()
+}
+
+/// The server writes at its own position, in pieces of any size. Other processes append in between.
+#[test]
+fn lines_that_overwrite_others_arrive_once() {
+    for (before, piece, is_resumed) in [(30, 37, false), (30, 5_000, true), (3_000, 700, true), (3_000, 40_000, false)]
+    {
+        let mut fixture = Fixture::new();
+        let path = fixture.path("log20260724.json");
+        let mut server = fs::File::create(&path).expect("a file");
+        let (expected, mut seconds) = (lines("server", 0..before + 900), 0);
+        let text = expected.join("\n") + "\n";
+        let (first, rest) = text.as_bytes().split_at(expected[..before].join("\n").len() + 1);
+        server.write_all(first).expect("written");
+        append(&path, &(lines("OTHER", 0..300).join("\n") + "\n"));
+        let mut messages = fixture.run(9);
+        if is_resumed {
+            let files = fixture.follower.files.iter().map(|file| &file.position);
+            let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
+            fixture.follower = Follower::new(fixture.follower.settings.clone(), Some(&cursor));
+            messages.extend(fixture.run(1));
+        }
+        for (number, piece) in rest.chunks(piece).enumerate() {
+            server.write_all(piece).expect("written");
+            seconds += 1;
+            server.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(seconds)).expect("set");
+            if number == 1 {
+                append(&path, "OTHER again\n");
+            }
+            messages.extend(fixture.run(1));
+        }
+        messages.extend(fixture.run(9));
+        let count = |line: &String| messages.iter().filter(|message| *message == line).count();
+        let wrong: Vec<_> = expected.iter().filter(|line| count(line) != 1).collect();
+        assert!(wrong.is_empty(), "{before} {piece}: {wrong:?}");
+    }
+}
+
+#[test]
+fn overwritten_line_arrives_although_the_file_does_not_grow() {
+    let mut fixture = Fixture::new();
+    let path = fixture.path("log20260724.json");
+    let mut server = fs::File::create(&path).expect("a file");
+    writeln!(server, "{}", lines("server", 0..50).join("\n")).expect("written");
+    append(&path, &"other\n".repeat(1_000));
+    fixture.run(3);
+    server.write_all(b"fatal error\n").expect("written");
+    server.set_modified(std::time::UNIX_EPOCH).expect("set");
+    assert_eq!(fixture.run(1), ["fatal error"]);
+}
+
+#[test]
+fn truncated_file_with_the_same_banner_is_read_from_its_start() {
+    let mut fixture = Fixture::new();
+    let path = fixture.path("log20260724.json");
+    for (name, count) in [("old", 3_000), ("the new", 3_100)] {
+        let all = [lines("banner", 0..50), lines(name, 0..count)].concat();
+        fs::write(&path, all.join("\n") + "\n").expect("written");
+        assert_eq!(fixture.run(9), all);
+    }
+}
+
 #[test]
 fn unreadable_file_is_retried_and_not_finished() {
     let mut fixture = Fixture::new();
