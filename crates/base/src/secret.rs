@@ -206,9 +206,11 @@ fn assigned(text: &str) -> Option<&str> {
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let line = lines.next()?;
     let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
+    // AWS writes its `credentials` file in lower case, with blanks.
+    let is_of_aws = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].contains(&name.trim_end());
     let is_name = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
-        && ["KEY", "PASSWORD", "SECRET", "TOKEN", "URL"].iter().any(|end| name.ends_with(end));
-    (is_name && lines.next().is_none()).then(|| without_comment(value))
+        && ["KEY", "KEY_ID", "PASSWORD", "SECRET", "TOKEN", "URL"].iter().any(|end| name.ends_with(end));
+    ((is_name || is_of_aws) && lines.next().is_none()).then(|| without_comment(value))
 }
 
 /// Removes a comment, which starts at a `#` after a blank and outside of quotes, as in a shell.
@@ -346,6 +348,8 @@ mod tests {
             "'xoxb-1'",
             "SLACK_TOKEN=xoxb-1\n",
             "TOKEN=xoxb-1\n",
+            "AWS_ACCESS_KEY_ID=xoxb-1\n",
+            "aws_access_key_id = xoxb-1\n",
             "export SLACK_TOKEN=\"xoxb-1\"\n",
         ] {
             assert_eq!(content(text), "xoxb-1", "{text:?}");

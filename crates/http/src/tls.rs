@@ -133,15 +133,22 @@ pub fn failure<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error
     })
 }
 
-/// Converts a PEM file in UTF-8 or UTF-16 to ASCII, without byte order marks and quotes.
+/// Converts a PEM file in UTF-8 or UTF-16 to ASCII, without byte order marks, quotes and indentation.
+///
+/// It also separates files that were joined without a line break.
 pub fn plain_pem(file: &[u8]) -> Vec<u8> {
     // PEM is ASCII, so this needs no decoder, and works for a bundle of files with different encodings.
-    file.iter().copied().filter(|byte| byte.is_ascii() && !NOT_IN_PEM.contains(byte)).collect()
-}
-
-/// Returns whether [`plain_pem`] would leave the file as it is.
-fn is_plain_pem(file: &[u8]) -> bool {
-    file.is_ascii() && !NOT_IN_PEM.iter().any(|byte| file.contains(byte))
+    let ascii = file.iter().filter(|byte| byte.is_ascii() && !NOT_IN_PEM.contains(byte));
+    let text: String = ascii.copied().map(char::from).collect();
+    let mut plain = String::with_capacity(text.len());
+    for line in text.split_inclusive(['\r', '\n']).map(|line| line.trim_start_matches([' ', '\t'])) {
+        if line.starts_with("-----END ") {
+            plain += &line.replacen("-----BEGIN ", "\n-----BEGIN ", 1);
+        } else {
+            plain += line;
+        }
+    }
+    plain.into_bytes()
 }
 
 fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportError> {
@@ -162,4 +169,22 @@ fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportErr
 
 fn invalid(context: &str) -> TransportError {
     TransportError::new(TransportErrorKind::Invalid, context)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn reads_certificates_as_people_join_and_indent_them() {
+        let pem = || rcgen::generate_simple_self_signed(["a".to_owned()]).expect("valid").cert.pem();
+        let (first, second) = (pem(), pem());
+        let prefixed = |prefix: &str| second.lines().flat_map(|line| [prefix, line, "\r\n"]).collect::<String>();
+        for (file, count) in [
+            (format!("{}{second}", first.trim_end()), 2),
+            (format!("{}{}", first.trim_end(), prefixed("    ")), 2),
+            (prefixed("\t"), 1),
+            (first.clone() + &prefixed("# "), 1),
+        ] {
+            assert_eq!(super::certificates(file.as_bytes()).expect("valid").len(), count, "{file}");
+        }
+    }
 }

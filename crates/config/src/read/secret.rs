@@ -1,7 +1,7 @@
 //! Reads secrets, whose values must not appear in messages, and paths.
 
-use serde::de::Visitor;
 use serde::de::value::MapDeserializer;
+use serde::de::{IgnoredAny, Visitor};
 use tidegate_base::setting::SECRET_FORMS;
 use tidegate_base::{Secret, SecretErrorKind};
 
@@ -50,7 +50,7 @@ fn problem(reader: Reader<'_>, text: &str) -> Option<String> {
     let is_variable = |name: &str| name.len() > 2 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
     if text.is_empty() {
         Some("the secret is empty".to_owned())
-    } else if text.contains(char::is_control) {
+    } else if has_stray_control(text) {
         Some(format!("the secret {CONTROL}"))
     } else if reader.scope.report.document.is_untrusted {
         // The next checks give advice for a file, and show whether a path exists.
@@ -62,6 +62,12 @@ fn problem(reader: Reader<'_>, text: &str) -> Option<String> {
     } else {
         None
     }
+}
+
+/// Returns whether a secret has a control character, except between the parts of a JSON object such as Google's key.
+fn has_stray_control(text: &str) -> bool {
+    let is_json = || text.starts_with('{') && serde_json::from_str::<IgnoredAny>(text).is_ok();
+    text.contains(char::is_control) && !is_json()
 }
 
 /// Reads a secret from an environment variable or a file once, so that errors show at the start.
@@ -103,7 +109,7 @@ fn read_external<'a, V: Visitor<'a>>(
 /// Checks the content of an external secret. If the report allows it, an unreadable one is only recorded.
 fn check(reader: Reader<'_>, secret: &Secret) -> Result<(), String> {
     let error = match secret.reveal() {
-        Ok(text) if text.contains(char::is_control) => return Err(format!("the secret from {secret} {CONTROL}")),
+        Ok(text) if has_stray_control(&text) => return Err(format!("the secret from {secret} {CONTROL}")),
         Ok(_) => return Ok(()),
         Err(error) => error,
     };

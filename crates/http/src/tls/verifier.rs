@@ -48,15 +48,15 @@ pub(super) fn system_authorities() -> Vec<CertificateDer<'static>> {
     [rustls_native_certs::load_native_certs().certs, encoded_authorities()].concat()
 }
 
-/// Reads the authorities in `SSL_CERT_FILE` that rustls skips because of a byte order mark or UTF-16.
+/// Reads the authorities in `SSL_CERT_FILE` that rustls skips because of their encoding or layout.
 fn encoded_authorities() -> Vec<CertificateDer<'static>> {
     let path = std::env::var_os("SSL_CERT_FILE").filter(|path| std::path::Path::new(path).is_file());
     let file = path.and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
-    if super::is_plain_pem(&file) {
+    let pem = super::plain_pem(&file);
+    if pem == file {
         return Vec::new();
     }
     let known: Vec<_> = CertificateDer::pem_slice_iter(&file).map_while(Result::ok).collect();
-    let pem = super::plain_pem(&file);
     let all = CertificateDer::pem_slice_iter(&pem).map_while(Result::ok);
     all.filter(|one| !known.contains(one) && webpki::anchor_from_trusted_cert(one).is_ok()).collect()
 }

@@ -111,7 +111,7 @@ service_account_key = {secret}
 "#;
     let sample = r#"{"client_email":"{number}","private_key":"key","token_uri":"https://oauth2.example"}"#;
     let setup = Setup::new(keys).with_destination("ID of the Google Cloud project, such as my-project").with_secret(
-        "JSON key of the service account, on one line",
+        "JSON key of the service account",
         "key.json",
         sample,
     );
