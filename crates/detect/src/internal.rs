@@ -21,7 +21,7 @@ pub use crate::essentials::Essentials;
 pub use crate::inputs::markers;
 pub use crate::invocation::Invocation;
 pub use crate::kinds::metrics::*;
-pub use crate::kinds::payloads::{Advice, Deployment, Restarts};
+pub use crate::kinds::payloads::{Advice, Deployment, Lifetime, Restarts};
 pub use crate::lagging::{LagIncident, LagNote};
 pub use crate::log::{LINES, StateSize};
 pub use crate::machine::{Fallback, Heap, Selected, ServerFigures, ServerMemory, Usage};

@@ -87,10 +87,14 @@ impl Sequence {
 }
 
 impl Rules {
-    /// Returns whether a value counts towards the close. A number of things is never below zero.
     pub(crate) fn closes(&self, value: f64) -> bool {
-        value < self.close.limit || (value == 0.0 && self.close.limit == 0.0)
+        closes(value, self.close.limit)
     }
+}
+
+/// Returns whether a value counts towards the close. A number of things is never below zero.
+pub(crate) fn closes(value: f64, limit: f64) -> bool {
+    value < limit || (value == 0.0 && limit == 0.0)
 }
 
 #[cfg(test)]

@@ -8,14 +8,14 @@ use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal
 
 use crate::clock::to_ms;
 use crate::figure::duration;
-use crate::kinds::payloads::Restarts;
+use crate::kinds::payloads::{Lifetime, Restarts};
 use crate::list::List;
 use crate::machine::Heap;
 use crate::pair::{Defect, Quotient, Term};
 use crate::remedy::{Remedy, WriteRemedy};
 use crate::resources::{LeftOut, Resources};
 use crate::scope::Parts;
-use crate::sequence::Rules;
+use crate::sequence::{Rules, closes};
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use measure::Part;
 use series::{Crossing, Details, Series};
@@ -112,20 +112,11 @@ impl Threshold {
         let Some(part) = self.measure.part(sample) else {
             self.remedy.observe(sample);
             if self.refinements.exemption == Some(&sample.name) {
-                self.exempt(sample);
+                let at = sample.at.timestamp_millis();
+                self.note(sample, |series| series.history.get_or_insert_default().exempt_at = Some(at));
             }
-            if self.refinements.counts_starts
-                && let Some(restarts) = sample.payload()
-            {
-                self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, _| {
-                    series.state.set_restarts(*restarts);
-                    Some(())
-                });
-            }
-            if self.refinements.has_heap
-                && let Some(heap) = sample.payload()
-            {
-                self.heap(sample, *heap, findings);
+            if sample.has_payload() {
+                self.payload(sample, findings);
             }
             if let Some(list) = self.list {
                 self.series.observe_list(list, sample, findings);
@@ -176,7 +167,8 @@ impl Threshold {
                 None if self.refinements.is_age => Duration::try_from_secs_f64(value).map_or(0, to_ms),
                 None => series.state.history.as_ref().and_then(|it| it.above_zero_since).map_or(0, |since| at - since),
             };
-            Some((series.measure(&self.rules, quotient, at, at - age), quotient))
+            let (rules, _) = self.refinements.limits(self.rules, self.critical, series.state.details().lifetime);
+            Some((series.measure(&rules, quotient, at, at - age), quotient))
         });
         match measured {
             None | Some((Crossing::Same, _)) => {}
@@ -184,9 +176,24 @@ impl Threshold {
         }
     }
 
-    fn exempt(&mut self, sample: &Sample) {
-        self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, times| {
-            series.state.history.get_or_insert_default().exempt_at = Some(times.at);
+    /// Processes a sample that carries a fact for one of the refinements.
+    fn payload(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
+        if !self.refinements.payloads().any(|name| *name == *sample.name) {
+            return;
+        }
+        if let Some(restarts) = sample.payload::<Restarts>() {
+            self.note(sample, |series| series.set_restarts(*restarts));
+        } else if let Some(lifetime) = sample.payload::<Lifetime>() {
+            self.note(sample, |series| series.set_lifetime(*lifetime));
+        } else if let Some(heap) = sample.payload::<Heap>() {
+            self.heap(sample, *heap, findings);
+        }
+    }
+
+    /// Records a fact that precedes the value of a series.
+    fn note(&mut self, sample: &Sample, record: impl FnOnce(&mut Series)) {
+        self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, _| {
+            record(&mut series.state);
             Some(())
         });
     }
@@ -251,7 +258,7 @@ impl Threshold {
             };
             Condition::Met(IssueDetails { severity: figures.severity, summary, cause, remedy, evidence })
         };
-        let has_recovered = has_stayed_up || self.rules.closes(figures.value);
+        let has_recovered = has_stayed_up || closes(figures.value, figures.close);
         let last_start = restarts.map(|restarts| sample.at.timestamp_millis() - to_ms(restarts.since_last));
         findings.push(self.series.measured(resource, condition, has_recovered, sample.at).last_seen(last_start));
     }
@@ -260,6 +267,8 @@ impl Threshold {
         let Quotient { value, numerator, denominator } = quotient;
         let lowest = self.series.get(resource).and_then(|series| series.state.history.as_ref()?.lowest);
         let critical = if self.is_heap(resource) { None } else { self.critical };
+        let (rules, critical) =
+            self.refinements.limits(self.rules, critical, details.and_then(|details| details.lifetime));
         let may_be_critical = !self.refinements.is_critical_only_after_growth || lowest < Some(value);
         let is_critical = may_be_critical && critical.is_some_and(|critical| value >= critical);
         Figures {
@@ -267,8 +276,8 @@ impl Threshold {
             value,
             numerator,
             denominator,
-            open: self.rules.open.limit,
-            close: self.rules.close.limit,
+            open: rules.open.limit,
+            close: rules.close.limit,
             critical,
             severity: if is_critical { Severity::Critical } else { self.severity },
             reason: details.and_then(|details| details.reason.as_deref()),
@@ -284,9 +293,7 @@ impl Detector for Threshold {
 
     fn inputs(&self) -> Inputs {
         let list = self.list.into_iter().flat_map(List::metrics).chain(self.refinements.exemption);
-        let markers = [(self.refinements.counts_starts, Restarts::METRIC), (self.refinements.has_heap, Heap::METRIC)];
-        let markers = markers.into_iter().filter_map(|(is_read, name)| is_read.then_some(name));
-        let inputs = markers.fold(Inputs::none(), Inputs::with_marker);
+        let inputs = self.refinements.payloads().fold(Inputs::none(), Inputs::with_marker);
         inputs.with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
     }
 

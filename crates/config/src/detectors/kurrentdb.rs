@@ -68,17 +68,26 @@ struct Before {
 }
 
 /// Applies the time left until the expiry date. The limits of the detector are the seconds since that date.
-pub(super) fn expiry(section: &Section<'_>, builder: ThresholdBuilder) -> Result<Threshold, Refused> {
+pub(super) fn expiry(section: &Section<'_>, mut builder: ThresholdBuilder) -> Result<Threshold, Refused> {
     let keys: ExpiryKeys = section.parse()?;
-    let left = |seconds: f64| Duration::from_secs_f64((-seconds).max(0.0));
-    let below = keys.open.below.map_or(left(builder.open().limit()), DurationConfig::get);
-    let standard = builder.critical().map(|standard| left(standard).min(below));
-    let critical = keys.critical.map(DurationConfig::get).or(standard);
-    let [open, critical_from] = [Some(below), critical].map(|left| left.map(describe::duration).unwrap_or_default());
-    section.set_rule(format!("opens {open} before the date, critical from {critical_from}, closes with a later date"));
-    let rule = Rule::at_once(-below.as_secs_f64());
-    let critical = critical.map(|left| -left.as_secs_f64());
-    finish!(section, builder.with_open(rule).with_close(rule).with_critical(critical), keys, None)
+    if let Some(below) = keys.open.below {
+        let rule = Rule::at_once(-below.get().as_secs_f64());
+        builder = builder.with_open(rule).with_close(rule).with_critical_within_open();
+    }
+    if let Some(critical) = keys.critical {
+        builder = builder.with_critical(-critical.get().as_secs_f64());
+    }
+    let left = |seconds: f64| describe::duration(Duration::try_from_secs_f64(-seconds).unwrap_or_default());
+    let (open, critical) = (left(builder.open().limit()), builder.critical().map(left).unwrap_or_default());
+    let later = match builder.fits_lifetime() {
+        (true, true) => " (at most a quarter and a tenth of the lifetime)",
+        (true, false) => " (the warning from at most a quarter of the lifetime)",
+        (false, true) => " (at most a tenth of the lifetime)",
+        (false, false) => "",
+    };
+    section
+        .set_rule(format!("opens {open} before the date, critical from {critical}{later}, closes with a later date"));
+    finish!(section, builder, keys, None)
 }
 
 #[derive(Deserialize)]

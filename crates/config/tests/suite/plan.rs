@@ -23,6 +23,19 @@ fn with(keys: &str) -> Plan {
 }
 
 #[test]
+fn a_configured_certificate_threshold_no_longer_fits_the_lifetime() {
+    for (keys, expected) in [
+        ("", "30 d before the date, critical from 7 d (at most a quarter and a tenth"),
+        ("open = { below = '3d' }", "3 d before the date, critical from 3 d (at most a tenth"),
+        ("open = { below = '3d' }\ncritical = '1d'", "critical from 1 d, closes"),
+    ] {
+        let rule =
+            with(&format!("[detector.certificate-expiry]\n{keys}")).detector_rule("certificate-expiry").to_owned();
+        assert!(rule.contains(expected), "{rule}");
+    }
+}
+
+#[test]
 fn builds_all_components_of_a_full_file() {
     let plan = plan(FULL);
     let sources: Vec<_> = plan.sources().iter().map(|one| one.source().name().to_owned()).collect();

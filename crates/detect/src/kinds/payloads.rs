@@ -42,3 +42,24 @@ impl Restarts {
     /// The name of its sample.
     pub const METRIC: &str = "tidegate.restarts";
 }
+
+/// The time for which a certificate was issued. Its sample precedes that of the expiry date.
+///
+/// Automatic renewals usually start when a third of it is left, so the default thresholds are below that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lifetime(pub Duration);
+
+impl Lifetime {
+    /// The name of its sample.
+    pub const METRIC: &str = "tidegate.lifetime";
+
+    /// Returns the highest default threshold for a warning.
+    pub fn warning(self) -> Duration {
+        self.0 / 4
+    }
+
+    /// Returns the highest default threshold for the critical severity.
+    pub fn critical(self) -> Duration {
+        self.0 / 10
+    }
+}

@@ -47,11 +47,18 @@ impl Threshold {
     /// Returns the settings of `certificate-expiry`: the seconds since the certificate of a node expired, which are
     /// negative before. Opens 30 days before. Severity: warning, critical from 7 days before.
     ///
+    /// These defaults are at most a quarter and a tenth of the certificate's lifetime, which the KurrentDB source sends.
+    ///
     /// **Inputs**: `kurrentdb.certificate.not_after`, in seconds since 1970.
     pub fn certificate_expiry() -> ThresholdBuilder {
         let metric = "kurrentdb.certificate.not_after";
         expiry("certificate-expiry", Measure::since(metric).with_reason(metric, "authority"), CERTIFICATE)
             .with_list(&list::CERTIFICATE)
+            .with_refinements(Refinements {
+                open_fits_lifetime: true,
+                critical_fits_lifetime: true,
+                ..Refinements::default()
+            })
             .with_command(|target| {
                 let reload = target.post("/admin/reloadconfig");
                 format!("Replace the node's certificate files, then load them without a restart: `{reload}`")
@@ -311,7 +318,7 @@ impl Wording for Expiry {
         if figures.value >= 0.0 {
             return format!("{subject} has expired");
         }
-        format!("{subject} expires in {}", self.limit(figures.value))
+        format!("{subject} expires in {}", days_left(figures.value))
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
@@ -322,13 +329,18 @@ impl Wording for Expiry {
         format!("The {}{owner} {verb} {} ({}).", self.subject, date.format(self.date), limits(self, figures))
     }
 
-    /// Formats the time until a date in whole days.
     fn limit(&self, limit: f64) -> String {
-        match number((-limit / DAY).floor()).as_str() {
-            "0" => "less than a day".to_owned(),
-            "1" => "1 day".to_owned(),
-            days => format!("{days} days"),
-        }
+        let is_short = limit > -2.0 * DAY && limit % DAY != 0.0;
+        if is_short { measured(-limit) } else { days_left(limit) }
+    }
+}
+
+/// Formats the time until a date in whole days. `seconds` is negative.
+fn days_left(seconds: f64) -> String {
+    match number((-seconds / DAY).floor()).as_str() {
+        "0" => "less than a day".to_owned(),
+        "1" => "1 day".to_owned(),
+        days => format!("{days} days"),
     }
 }
 

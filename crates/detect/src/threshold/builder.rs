@@ -65,7 +65,10 @@ impl ThresholdBuilder {
     ///
     /// Some standard detectors ignore harmless values. A higher limit keeps that exception, and any other removes it.
     pub fn with_open(mut self, open: Rule) -> Self {
-        self.refinements.exemption.take_if(|_| open.limit() <= self.open.limit());
+        if open.limit() <= self.open.limit() {
+            self.refinements.exemption = None;
+        }
+        self.refinements.open_fits_lifetime = false;
         self.open = open;
         self
     }
@@ -88,6 +91,7 @@ impl ThresholdBuilder {
     /// Sets the rule for closing: strictly below the limit, which is at most the opening limit. Default: one sample
     /// below it.
     pub fn with_close(mut self, close: Rule) -> Self {
+        self.refinements.open_fits_lifetime = false;
         self.close = close;
         self
     }
@@ -99,8 +103,22 @@ impl ThresholdBuilder {
     pub fn with_critical(mut self, critical: impl Into<Option<f64>>) -> Self {
         let critical = critical.into();
         self.refinements.is_critical_only_after_growth &= critical > self.critical;
+        self.refinements.critical_fits_lifetime = false;
         self.critical = critical;
         self
+    }
+
+    /// Moves the default critical limit to the opening one if it lies before that, and keeps its conditions.
+    #[doc(hidden)]
+    pub fn with_critical_within_open(mut self) -> Self {
+        self.critical = self.critical.map(|critical| critical.max(self.open.limit()));
+        self
+    }
+
+    /// Returns whether the opening and the critical limit shrink with the lifetime of a certificate.
+    #[doc(hidden)]
+    pub fn fits_lifetime(&self) -> (bool, bool) {
+        (self.refinements.open_fits_lifetime, self.refinements.critical_fits_lifetime)
     }
 
     /// Sets a recommended action that names the node or the subject.

@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::kinds::payloads::{Lifetime, Restarts};
+use crate::machine::Heap;
 use crate::remedy::{SCAVENGE_ROOM, WriteRemedy};
+use crate::sequence::Rules;
 
 /// The interruption up to which two ages belong to one task, in milliseconds.
 const SAME_TASK: i64 = 10 * 60_000;
@@ -22,6 +25,9 @@ pub(crate) struct Refinements {
     pub(crate) begins_above_zero: bool,
     /// Whether the value counts starts, whose times the source may send.
     pub(crate) counts_starts: bool,
+    /// Whether the limits for opening and closing, and the critical one, are defaults that shrink with a short lifetime.
+    pub(crate) open_fits_lifetime: bool,
+    pub(crate) critical_fits_lifetime: bool,
     /// Whether the heap of a server is a further part of its node.
     pub(crate) has_heap: bool,
     /// The causes with a remedy of their own, by a part of their reason.
@@ -50,10 +56,38 @@ pub(super) struct History {
 }
 
 impl Refinements {
+    /// Returns the names of the samples whose payload they need.
+    pub(super) fn payloads(self) -> impl Iterator<Item = &'static str> {
+        let fits_lifetime = self.open_fits_lifetime || self.critical_fits_lifetime;
+        [(self.counts_starts, Restarts::METRIC), (fits_lifetime, Lifetime::METRIC), (self.has_heap, Heap::METRIC)]
+            .into_iter()
+            .filter_map(|(is_needed, name)| is_needed.then_some(name))
+    }
+
     /// Returns the remedy for `reason`, or for the `unused` part of the capacity, if that has its own.
     pub(super) fn remedy(self, reason: Option<&str>, unused: f64) -> Option<WriteRemedy> {
         let of_reason = self.remedies.iter().find(|(part, _)| reason.is_some_and(|reason| reason.contains(*part)));
         of_reason.map(|(_, write)| *write).or(self.without_room.filter(|_| unused < SCAVENGE_ROOM))
+    }
+
+    /// Returns the rules and the critical limit for a certificate. The limits are negative seconds.
+    #[inline]
+    pub(super) fn limits(
+        self,
+        mut rules: Rules,
+        mut critical: Option<f64>,
+        lifetime: Option<Lifetime>,
+    ) -> (Rules, Option<f64>) {
+        let Some(lifetime) = lifetime else { return (rules, critical) };
+        if self.critical_fits_lifetime {
+            critical = critical.map(|limit| limit.max(-lifetime.critical().as_secs_f64()));
+        }
+        if self.open_fits_lifetime {
+            // A configured critical limit applies even if it is earlier.
+            let limit = rules.open.limit.max(-lifetime.warning().as_secs_f64()).min(critical.unwrap_or(0.0));
+            (rules.open.limit, rules.close.limit) = (limit, limit);
+        }
+        (rules, critical)
     }
 
     /// Records a value, and returns the one to compare with the limits.

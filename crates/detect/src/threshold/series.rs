@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{IssueEvent, Name, Severity};
 
 use super::refinements::History;
-use crate::kinds::payloads::Restarts;
+use crate::kinds::payloads::{Lifetime, Restarts};
 use crate::pair::{Pair, Quotient};
 use crate::resources::{State, Times, Tracked};
 use crate::sequence::{Rules, Sequence};
@@ -36,10 +36,19 @@ pub(super) struct Details {
     second_share: Option<(f64, i64)>,
     /// The times of the starts that the value counts.
     pub(super) restarts: Option<Restarts>,
+    /// The lifetime of the certificate whose expiry the value is.
+    pub(super) lifetime: Option<Lifetime>,
 }
 
-static NO_DETAILS: Details =
-    Details { reported: None, reason: None, reporter: None, former_limit: None, second_share: None, restarts: None };
+static NO_DETAILS: Details = Details {
+    reported: None,
+    reason: None,
+    reporter: None,
+    former_limit: None,
+    second_share: None,
+    restarts: None,
+    lifetime: None,
+};
 
 impl Series {
     pub(super) fn details(&self) -> &Details {
@@ -80,6 +89,10 @@ impl Series {
         {
             details.reported = None;
         }
+    }
+
+    pub(super) fn set_lifetime(&mut self, lifetime: Lifetime) {
+        self.details_mut().lifetime = Some(lifetime);
     }
 
     pub(super) fn set_second_share(&mut self, share: f64, at: i64) {

@@ -35,6 +35,8 @@ pub(super) enum Configured {
 pub struct Expiry {
     /// The expiry date, in seconds since 1970.
     pub not_after: u64,
+    /// The time for which it was issued, if its start is readable.
+    pub lifetime: Option<std::time::Duration>,
     /// The common name of an intermediate or root certificate; `None` for the server's own certificate.
     pub authority: Option<String>,
 }
@@ -69,9 +71,13 @@ impl Authorities {
             && let Some(first) = candidates.into_iter().find(|one| is_valid_at(one.not_after))
         {
             let name = first.common_name().unwrap_or_else(|| "unnamed".to_owned());
-            return Some(Expiry { not_after: first.not_after, authority: Some(text::line(&name, MAX_NAME)) });
+            return Some(Expiry {
+                not_after: first.not_after,
+                lifetime: first.lifetime(),
+                authority: Some(text::line(&name, MAX_NAME)),
+            });
         }
-        Some(Expiry { not_after: own.not_after, authority: None })
+        Some(Expiry { not_after: own.not_after, lifetime: own.lifetime(), authority: None })
     }
 }
 

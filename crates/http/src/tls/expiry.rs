@@ -1,7 +1,9 @@
 //! Reads the expiry date and the names of a certificate.
 
+use std::time::Duration;
+
 use der::asn1::{AnyRef, GeneralizedTime, UtcTime};
-use der::{Decode as _, SliceReader, Tag};
+use der::{Decode as _, SliceReader, Tag, Tagged as _};
 
 /// Returns the expiry date of an X.509 certificate in DER, in seconds since 1970; `None` if it is invalid.
 pub fn not_after(certificate: &[u8]) -> Option<u64> {
@@ -15,12 +17,18 @@ const COMMON_NAME: [u8; 3] = [0x55, 4, 3];
 pub(super) struct Fields<'a> {
     pub(super) issuer: &'a [u8],
     pub(super) subject: &'a [u8],
+    /// `None` for a date before 1970.
+    not_before: Option<u64>,
     pub(super) not_after: u64,
 }
 
 impl<'a> Fields<'a> {
     pub(super) fn read(certificate: &'a [u8]) -> Option<Self> {
         read_fields(certificate).ok()
+    }
+
+    pub(super) fn lifetime(&self) -> Option<Duration> {
+        self.not_after.checked_sub(self.not_before?).map(Duration::from_secs)
     }
 
     pub(super) fn common_name(&self) -> Option<String> {
@@ -46,13 +54,18 @@ fn read_fields(certificate: &[u8]) -> der::Result<Fields<'_>> {
     }
     let issuer = AnyRef::decode(&mut fields)?.value();
     let mut validity = open_sequence(&mut fields)?;
-    let _not_before = AnyRef::decode(&mut validity)?;
-    let not_after = match Tag::peek(&validity)? {
-        Tag::UtcTime => UtcTime::decode(&mut validity)?.to_unix_duration(),
-        _ => GeneralizedTime::decode(&mut validity)?.to_unix_duration(),
-    };
+    let not_before = seconds(AnyRef::decode(&mut validity)?).ok();
+    let not_after = seconds(AnyRef::decode(&mut validity)?)?;
     let subject = AnyRef::decode(&mut fields)?.value();
-    Ok(Fields { issuer, subject, not_after: not_after.as_secs() })
+    Ok(Fields { issuer, subject, not_before, not_after })
+}
+
+fn seconds(date: AnyRef<'_>) -> der::Result<u64> {
+    let since_1970 = match date.tag() {
+        Tag::UtcTime => date.decode_as::<UtcTime>()?.to_unix_duration(),
+        _ => date.decode_as::<GeneralizedTime>()?.to_unix_duration(),
+    };
+    Ok(since_1970.as_secs())
 }
 
 /// Returns a reader for the content of the next element.

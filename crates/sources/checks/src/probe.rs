@@ -6,6 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use http::uri::Authority;
 use tidegate_base::error::describe;
 use tidegate_base::setting::SettingError;
+use tidegate_detect::internal::Lifetime;
 use tidegate_event::{Reading, figure};
 use tidegate_http::tls::Expiry;
 use tidegate_http::{HttpTransport, TransportErrorKind};
@@ -30,7 +31,7 @@ const REPLACE: &str = "Correct the certificate of the server, or the settings of
 pub(crate) enum Probe {
     Web(Web),
     Tcp(Port),
-    Certificate(Port, TimeDelta),
+    Certificate(Port, Option<Duration>),
 }
 
 pub(crate) struct Port {
@@ -46,8 +47,7 @@ impl Probe {
         } else if let Some(address) = &config.tcp {
             Self::Tcp(Port::new("tcp", address, config)?)
         } else if let Some(address) = &config.certificate {
-            let limit = delta(config.expires_within.unwrap_or(EXPIRES_WITHIN));
-            Self::Certificate(Port::new("certificate", address, config)?, limit)
+            Self::Certificate(Port::new("certificate", address, config)?, config.expires_within)
         } else {
             return Ok(None);
         }))
@@ -58,7 +58,9 @@ impl Probe {
             Self::Web(web) => web.rule(),
             Self::Tcp(port) => format!("TCP connection to {}", port.address),
             Self::Certificate(port, limit) => {
-                format!("certificate of {} valid for at least {}", port.address, figure::span(*limit))
+                let least = figure::span(delta(limit.unwrap_or(EXPIRES_WITHIN)));
+                let shorter = if limit.is_none() { ", or a quarter of a shorter lifetime" } else { "" };
+                format!("certificate of {} valid for at least {least}{shorter}", port.address)
             }
         }
     }
@@ -96,9 +98,9 @@ impl Port {
         }
     }
 
-    async fn read_certificate(&self, limit: TimeDelta, now: DateTime<Utc>) -> Outcome {
+    async fn read_certificate(&self, limit: Option<Duration>, now: DateTime<Utc>) -> Outcome {
         let address = &self.address;
-        let Expiry { not_after, authority, .. } = match self.transport.first_expiry(address).await {
+        let Expiry { not_after, lifetime, authority, .. } = match self.transport.first_expiry(address).await {
             Ok(expiry) => expiry,
             Err(error) if error.kind() == TransportErrorKind::Certificate => {
                 return Outcome::failure(
@@ -114,6 +116,8 @@ impl Port {
         let not_after = i64::try_from(not_after).ok().and_then(|seconds| DateTime::from_timestamp(seconds, 0));
         let not_after = not_after.unwrap_or(DateTime::<Utc>::MAX_UTC);
         let left = not_after - now;
+        let default = lifetime.map_or(EXPIRES_WITHIN, |time| Lifetime(time).warning().min(EXPIRES_WITHIN));
+        let limit = delta(limit.unwrap_or(default));
         let (date, span, least) = (figure::time(not_after), figure::span(left), figure::span(limit));
         let (owner, remedy) = match authority {
             Some(name) => (format!("the authority \"{name}\" in the chain of {address}"), RENEW_CHAIN),

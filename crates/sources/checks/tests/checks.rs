@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chrono::{DateTime, TimeDelta, Utc};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
@@ -230,9 +231,10 @@ async fn tcp_names_the_error() {
 }
 
 /// Serves a self-signed certificate that expires at the start of `year`. Returns the address and the certificate.
-async fn serve_tls(year: i32) -> (String, String) {
+async fn serve_tls(validity: [DateTime<Utc>; 2]) -> (String, String) {
     let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
-    params.not_after = date_time_ymd(year, 1, 1);
+    [params.not_before, params.not_after] =
+        validity.map(|at| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.timestamp().unsigned_abs()));
     let key = KeyPair::generate().expect("a key");
     let certificate = params.self_signed(&key).expect("a certificate");
     let config = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
@@ -259,12 +261,28 @@ async fn certificate_fails_if_it_expires_soon_is_expired_or_is_not_trusted() {
         (2020, "2099-01-01T00:00:00Z", true, "is expired"),
         (2100, "2099-01-01T00:00:00Z", false, "set `ca_file`"),
     ] {
-        let ((address, pem), file) = (serve_tls(year).await, folder.path().join("ca.pem"));
+        let validity = [2000, year].map(|year| format!("{year}-01-01T00:00:00Z").parse().expect("a time"));
+        let ((address, pem), file) = (serve_tls(validity).await, folder.path().join("ca.pem"));
         std::fs::write(&file, pem).expect("written");
         let check = check(json!({ "certificate": address, "ca_file": is_trusted.then_some(file) })).expect("valid");
         let check = check.with_clock(ManualClock::starting_at(now.parse().expect("a time")));
         let failure = check.inspect().await.failures.concat();
         assert!(failure.contains(expected) && failure.is_empty() == expected.is_empty(), "{failure}");
+    }
+}
+
+#[tokio::test]
+async fn only_the_default_threshold_fits_a_short_lifetime() {
+    let (file, now) = (
+        tempfile::NamedTempFile::new().expect("a file"),
+        tidegate_base::Clock::now(&tidegate_base::SystemClock::new()),
+    );
+    for (days_left, expires_within, has_failed) in [(3, None, false), (1, None, true), (3, Some("4d"), true)] {
+        let (address, pem) = serve_tls([days_left - 6, days_left].map(|days| now + TimeDelta::days(days))).await;
+        std::fs::write(&file, pem).expect("written");
+        let config = json!({ "certificate": address, "ca_file": file.path(), "expires_within": expires_within });
+        let failures = check(config).expect("valid").inspect().await.failures;
+        assert_eq!(failures.concat().contains("expires at"), has_failed, "{failures:?}");
     }
 }
 

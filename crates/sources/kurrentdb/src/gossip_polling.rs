@@ -8,7 +8,8 @@ use chrono::{DateTime, Utc};
 use futures::future::{join, join_all};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::{
-    Advice, COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, Restarts, WRITER_BLOCKED, safeguard,
+    Advice, COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, Lifetime, NEW_ADDRESS, RECENT_STARTS, Restarts, WRITER_BLOCKED,
+    safeguard,
 };
 use tidegate_event::{
     ClusterState, ClusterViews, Commits, Cursor, Name, NodeState, Presence, Resource, Sample, SampleKind, Signal,
@@ -122,7 +123,7 @@ impl GossipPoller {
         let state = Arc::new(round.state);
         self.publish(&state, &nodes, at);
         signals.extend(state.into_signals(round.views));
-        signals.extend(chains.into_iter().filter_map(|(node, chain)| self.certificate_expiry(node, chain.expiry, at)));
+        signals.extend(chains.into_iter().flat_map(|(node, chain)| self.certificate_expiry(node, chain.expiry, at)));
         signals.extend(advice);
         GossipRound { signals, cursor: self.poller.tracker.take_cursor(), nodes }
     }
@@ -215,11 +216,16 @@ impl GossipPoller {
         values.into_iter().filter_map(sample).map(Signal::from).collect()
     }
 
-    fn certificate_expiry(&self, node: &Node, expiry: Expiry, at: DateTime<Utc>) -> Option<Signal> {
+    fn certificate_expiry(&self, node: &Node, expiry: Expiry, at: DateTime<Utc>) -> impl Iterator<Item = Signal> {
         let resource = self.cluster.clone().with_node(node.name.clone());
-        let sample = Sample::new("kurrentdb.certificate.not_after", resource, expiry.not_after as f64, "s", at).ok()?;
+        let lifetime =
+            expiry.lifetime.map(|time| Sample::carrying(Lifetime::METRIC, resource.clone(), Lifetime(time), at));
         let labels = expiry.authority.into_iter().map(|name| ("authority", name)).collect();
-        Some(sample.with_labels(labels).with_kind(SampleKind::Gauge).into())
+        let date = Sample::new("kurrentdb.certificate.not_after", resource, expiry.not_after as f64, "s", at);
+        lifetime
+            .into_iter()
+            .chain(date.map(|date| date.with_labels(labels).with_kind(SampleKind::Gauge)))
+            .map(Signal::from)
     }
 
     /// Returns the samples that close `certificate-expiry`, once for each node that responds without TLS.

@@ -1,6 +1,7 @@
 use tidegate_event::{Resource, Sample, Signal};
 
 use super::*;
+use crate::internal::Lifetime;
 use crate::test_util::{at, cause, cluster, details, node, observe, tick, verdicts};
 use crate::{Detector as _, Finding};
 
@@ -51,6 +52,31 @@ fn certificate_opens_30_days_before_and_closes_with_a_new_one() {
     assert!(cause(&expired[0]).starts_with("The certificate expired on 2024-01-13 22:13 UTC"), "{expired:?}");
     let renewed = read(66, 0);
     assert_eq!(verdicts(&renewed), [format!("{} cleared", 66 * DAY)]);
+}
+
+#[test]
+fn only_the_default_thresholds_fit_the_lifetime_of_a_certificate() {
+    let default = Threshold::certificate_expiry;
+    let open = || default().with_open(Rule::at_once(-10.0 * super::DAY)).with_close(Rule::at_once(-10.0 * super::DAY));
+    let critical = || default().with_critical(-3.0 * super::DAY);
+    for (builder, lifetime_days, hours_left, expected) in [
+        (default(), 6, 48, ""),
+        (default(), 6, 35, "(limit 1 d 12 h)."),
+        (default(), 6, 14, "(limit 1 d 12 h, critical from 14 h 24 min)."),
+        (default(), 90, 29 * 24, ""),
+        (default(), 90, 22 * 24, "(limit 22 days)."),
+        (default(), 365, 6 * 24, "(limit 30 days, critical from 7 days)."),
+        (open(), 6, 5 * 24, "(limit 10 days)."),
+        (critical(), 6, 71, "(limit 3 days, critical from 3 days)."),
+    ] {
+        let mut detector = build(builder);
+        let lifetime = Lifetime(Duration::from_hours(lifetime_days * 24));
+        observe(&mut detector, &Sample::carrying(Lifetime::METRIC, node("a"), lifetime, at(0)).into());
+        let findings =
+            measure(&mut detector, "kurrentdb.certificate.not_after", "", at(hours_left * 3_600).timestamp() as f64, 0);
+        let cause = findings.first().map(cause).unwrap_or_default();
+        assert_eq!(cause.split_once("UTC ").unwrap_or_default().1, expected, "{lifetime_days} {hours_left}");
+    }
 }
 
 #[test]
