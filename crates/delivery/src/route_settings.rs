@@ -135,6 +135,11 @@ impl RouteSettings {
         self.own_issues.or(defaults.own_issues).unwrap_or(false)
     }
 
+    /// Returns whether they set `group_by`, but not `own_issues`.
+    pub(crate) fn lacks_own_issues(&self, defaults: &Self) -> bool {
+        matches!(self.group_by, Some(GroupBy::Labels(_))) && self.own_issues.or(defaults.own_issues).is_none()
+    }
+
     /// Applies the defaults. `group_wait`: that of the policy.
     pub(crate) fn timing(&self, defaults: &Self, group_wait: Duration) -> Timing {
         Timing {

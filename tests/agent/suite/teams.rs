@@ -24,6 +24,25 @@ async fn probe_warns_only_about_the_override_that_matches_nothing() {
 }
 
 #[test]
+fn check_warns_of_a_route_without_effect() {
+    for (source, route, expected) in [
+        ("['logs']", "match = 'cluster=orders'", "has no effect: routes apply only to issues and notifications"),
+        ("['logs', 'notifications']", "match = 'alertname=disk-usage'", "the integration receives no issues"),
+        ("['notifications']", "match = 'cluster=orders'", ""),
+        ("['issues']", "group_by = ['cluster']", "groups nothing"),
+        ("['issues']", "group_by = ['cluster']\nown_issues = true", ""),
+    ] {
+        let site = Site::new(&format!(
+            "[[source]]\ntype = 'host'\ncluster = 'orders'\n\
+             [[integration]]\nname = 'out'\nsink = 'console'\nsource = {source}\n[[integration.route]]\n{route}\n"
+        ));
+        let check = site.succeed(&["check"]);
+        let warning = check.lines().find(|line| line.starts_with("warning: route 1")).unwrap_or_default();
+        assert!(warning.contains(expected) && warning.is_empty() == expected.is_empty(), "{check}");
+    }
+}
+
+#[test]
 fn one_call_returns_all_detectors_of_the_agent() {
     let schema = Registry::standard().schema();
     let of_agent = schema["properties"]["detector"]["properties"].as_object().expect("a table").keys().cloned();

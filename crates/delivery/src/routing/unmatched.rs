@@ -4,11 +4,14 @@ mod search;
 
 use std::collections::BTreeSet;
 
+use tidegate_event::internal::{BASE_LABELS, Kind};
 use tidegate_event::{EventKind, Name, text};
 
 use self::search::{Filter, Search};
 use super::{FoundNames, PossibleKind, Routing};
-use crate::{ALERT_GROUP, ISSUE_DIGEST, InhibitRule, Integration, Matcher, Matchers, MuteMatcher, Operator, Selector};
+use crate::{
+    ALERT_GROUP, ISSUE_DIGEST, InhibitRule, Integration, Matcher, Matchers, MuteMatcher, Operator, Route, Selector,
+};
 
 const NEEDS_OWN_ISSUES: &str = "applies only to Prometheus alerts; for built-in alerts, add `own_issues = true`";
 
@@ -38,10 +41,13 @@ impl Routing<'_> {
         let mut all = Vec::new();
         for integration in &self.integrations {
             let scope = scope(&search, integration);
-            let has_issues = integration.event_kinds().contains(EventKind::Issue)
-                && scope.as_ref().is_none_or(|it| !it.is_empty_scope);
+            let has_clusters = scope.as_ref().is_none_or(|scope| !scope.is_empty_scope);
             all.extend(scope);
-            all.extend(routes(&search, integration).take_while(|_| has_issues));
+            if !integration.event_kinds().contains(EventKind::Issue) {
+                all.extend(routes_without_issues(integration));
+            } else if has_clusters {
+                all.extend(routes(&search, integration));
+            }
         }
         all.extend(self.catalog.kinds.iter().flat_map(|kind| overrides(&search, kind)));
         all.extend(self.windows.iter().filter_map(|window| mute(&search, window.matcher())));
@@ -55,6 +61,10 @@ impl Routing<'_> {
 impl Unmatched {
     fn new(subject: impl Into<String>, problem: impl Into<String>) -> Self {
         Self { subject: subject.into(), problem: problem.into(), is_empty_scope: false }
+    }
+
+    fn of_route(index: usize, route: &Route, integration: &Integration, problem: impl Into<String>) -> Self {
+        Self::new(format!("route {} of integration {}, {route},", index + 1, integration.name()), problem)
     }
 }
 
@@ -88,7 +98,36 @@ fn routes<'a>(search: &'a Search<'_>, integration: &'a Integration) -> impl Iter
         } else {
             search.problem(filter).or_else(|| Some(hidden("route", &search.hiding(filter, earlier)?)))
         };
-        Some(Unmatched::new(format!("route {} of integration {}, {route},", index + 1, integration.name()), problem?))
+        let problem = problem.or_else(|| {
+            let groups_nothing = route.settings().lacks_own_issues(integration.subscription().route_defaults())
+                && !search.may_match_alert(route.selector());
+            groups_nothing.then(|| format!("groups nothing: `group_by` {NEEDS_OWN_ISSUES}"))
+        });
+        Some(Unmatched::of_route(index, route, integration, problem?))
+    })
+}
+
+/// Checks the routes of an integration that receives no issues.
+fn routes_without_issues(integration: &Integration) -> impl Iterator<Item = Unmatched> {
+    let takes_notifications = integration.event_kinds().contains(EventKind::Notification);
+    integration.subscription().routes().iter().enumerate().filter_map(move |(index, route)| {
+        let problem = if !takes_notifications {
+            "has no effect: routes apply only to issues and notifications; to filter logs and metrics, use `cluster_ids`, \
+             `min_level` or `metrics`"
+        } else if needs_issue(route.selector()) {
+            "matches nothing: the integration receives no issues; add \"issues\" to its `source`"
+        } else {
+            return None;
+        };
+        Some(Unmatched::of_route(index, route, integration, problem))
+    })
+}
+
+/// Returns whether a selector requires a label or a built-in kind that no notification has.
+fn needs_issue(selector: &Selector) -> bool {
+    selector.matchers.as_slice().iter().any(|one| match one.name() {
+        "alertname" => one.operator() == Operator::Equal && Kind::named(one.value()).is_some(),
+        name => !BASE_LABELS.contains(&name) && !one.matches(""),
     })
 }
 
