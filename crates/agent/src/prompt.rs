@@ -1,6 +1,7 @@
 //! Reads answers from the terminal.
 
 use std::io::{self, BufRead, ErrorKind};
+use std::time::Duration;
 
 /// The byte of Ctrl-C.
 const INTERRUPT: u8 = 3;
@@ -8,6 +9,51 @@ const INTERRUPT: u8 = 3;
 /// Prints a question and reads a line. Fails with `UnexpectedEof` if the user cancels.
 pub(crate) fn line(question: &str) -> io::Result<Vec<u8>> {
     eprint!("{question}\n> ");
+    read_line()
+}
+
+/// Like [`line`], but returns an empty line at the end of the input, and if nothing arrives within `timeout`.
+pub(crate) fn optional_line(question: &str, timeout: Option<Duration>) -> io::Result<Vec<u8>> {
+    eprint!("{question}\n> ");
+    if timeout.is_some_and(|timeout| !has_input_within(timeout)) {
+        eprintln!();
+        return Ok(Vec::new());
+    }
+    match read_line() {
+        Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(Vec::new()),
+        result => result,
+    }
+}
+
+#[cfg(unix)]
+fn has_input_within(timeout: Duration) -> bool {
+    use rustix::event::{PollFd, PollFlags, poll};
+
+    poll(&mut [PollFd::new(&io::stdin(), PollFlags::IN)], timeout.try_into().ok().as_ref()) != Ok(0)
+}
+
+#[cfg(not(unix))]
+fn has_input_within(_timeout: Duration) -> bool {
+    true
+}
+
+/// Reads the further lines of an indented JSON object, up to its end or an empty line. Returns them as one line.
+#[cfg(unix)]
+fn with_rest_of_json(first: Vec<u8>) -> io::Result<Vec<u8>> {
+    if first.trim_ascii() != b"{" {
+        return Ok(first);
+    }
+    let mut json = b"{".to_vec();
+    while serde_json::from_slice::<serde::de::IgnoredAny>(&json).is_err() {
+        match read_line()?.trim_ascii() {
+            [] => break,
+            line => json.extend(line),
+        }
+    }
+    Ok(json)
+}
+
+fn read_line() -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     let mut input = io::stdin().lock();
     while line.last() != Some(&b'\n') {
@@ -34,7 +80,7 @@ pub(crate) fn hidden_line(question: &str) -> io::Result<Vec<u8>> {
     hidden.local_modes.insert(LocalModes::ECHONL);
     hidden.special_codes[SpecialCodeIndex::VEOL] = INTERRUPT;
     tcsetattr(io::stdin(), OptionalActions::Now, &hidden)?;
-    let answer = line(question);
+    let answer = line(question).and_then(with_rest_of_json);
     tcsetattr(io::stdin(), OptionalActions::Now, &before)?;
     answer
 }

@@ -140,6 +140,7 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
                 handle: None,
                 member: None,
                 node_agents: None,
+                missing_heartbeat: "",
             };
             answer_when_stopped(tools, &dir, config.as_ref(), request).await?
         }

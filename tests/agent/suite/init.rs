@@ -103,6 +103,7 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
             ("App-level token", "xapp-1-s3cret\n"),
             ("Send alerts", "opsgenie\n"),
             ("API key", "xoxb-1\n"),
+            // Like a script for an earlier version, this does not answer the question about the heartbeat.
             ("warning: ", "\n"),
         ],
     );
@@ -129,6 +130,24 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
     }
     site.write("slack-token", "xoxb-1");
     assert_eq!(run(&["check", &file]).code, Some(0));
+}
+
+#[test]
+fn dialogue_takes_googles_indented_key_and_asks_for_a_heartbeat_last() {
+    let key = "{\n  \"client_email\": \"a\",\n  \"private_key\": \"b\",\n  \"token_uri\": \"https://a.example\"\n}\n";
+    for (answers, has_heartbeat) in [(&["ping\n", "https://ping.example/1\n"][..], true), (&["\u{4}"], false)] {
+        let site = Site::new("");
+        let file = site.path("first.toml").display().to_string();
+        let mut dialogue = vec![("Addresses", "\n"), ("cluster", "\n"), ("Send", "gcp-logging\n"), ("project", "p\n")];
+        dialogue.extend([("JSON key", key), ("Send", "\n")]);
+        dialogue.extend(answers.iter().map(|answer| ("Heartbeat URL", *answer)));
+        assert_eq!(answer(&file, &dialogue).code, Some(0));
+        assert_eq!(site.path("heartbeat-url").exists(), has_heartbeat);
+        // The key is also valid as Google saves it.
+        site.write("gcp-logging-key.json", key);
+        let check = run(&["check", &file]);
+        assert_eq!((check.code, check.stdout.contains("No heartbeat")), (Some(0), !has_heartbeat), "{check:?}");
+    }
 }
 
 #[test]

@@ -274,6 +274,7 @@ fn check_warns_of_a_secret_that_the_service_cannot_read() {
     let warning =
         "warning: the service's user cannot read /etc/tidegate/url; run: sudo chgrp tidegate /etc/tidegate/url";
     assert_contains(&machine.run(ROOT, "check", 0), &[warning]);
+    assert_contains(&machine.run(ROOT, "test", 1), &[warning, "the service cannot read"]);
     // A person has copied the state of a trial.
     machine.give("lib/tidegate", ANNA, 0o700);
     assert_contains(&machine.run(ROOT, "check", 0), &[warning]);

@@ -107,6 +107,7 @@ impl User {
             ("Send alerts", "pagerduty\n"),
             ("Integration key", &format!("{ROUTING_KEY}\n")),
             ("Send alerts", "\n"),
+            ("Heartbeat URL", "\n"),
         ];
         self.answer("init", line, &dialogue);
         let file = self.directory.path().join("tidegate.toml");

@@ -55,6 +55,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     if !args.verbose {
         text.push_str("Use --verbose to list all detector thresholds.\n");
     }
+    text += summary::missing_heartbeat(plan);
     // At the end, where people look.
     let mut warnings = import_warnings(context.file.path()) + &left_open(&configuration).await;
     warnings += &configuration.unreadable_for_service().await;

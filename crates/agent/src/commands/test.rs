@@ -20,7 +20,8 @@ use crate::run::stop::Stop;
 pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Failure> {
     let screen = &context.screen;
     let configuration = Configuration::read(context.file.path(), &context.registry)?;
-    screen.say(configuration.unreadable_for_service().await);
+    let unreadable = configuration.unreadable_for_service().await;
+    screen.say(unreadable.clone());
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {
@@ -44,6 +45,9 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
         failed += usize::from(!passed);
     }
     match (failed, tested) {
+        (0, _) if !unreadable.is_empty() => Err(Failure::Failed(
+            "the messages were sent as root, but the service cannot read the files in the warnings above".to_owned(),
+        )),
         (0, _) => Ok(missing_logs(&configuration.plan, is_selected) + "All tests passed.\n"),
         (1, 1) => Err(Failure::Failed("the test failed".to_owned())),
         _ => Err(Failure::Failed(format!("{failed} of {tested} tests failed"))),

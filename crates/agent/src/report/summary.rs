@@ -60,6 +60,14 @@ pub(crate) fn alert_source(text: &mut String, plan: &Plan) {
     }
 }
 
+/// Returns the line about a missing heartbeat, or nothing. The central agent reports a node agent that stops.
+pub(crate) fn missing_heartbeat(plan: &Plan) -> &'static str {
+    if plan.heartbeat().is_some() || plan.is_node_agent() {
+        return "";
+    }
+    "No heartbeat: this agent cannot report that it has stopped. Add [heartbeat] with the `url` of a service that alerts you.\n"
+}
+
 fn access(token: Option<&Secret>) -> &'static str {
     if token.is_some() { "with the token" } else { "from this machine only" }
 }

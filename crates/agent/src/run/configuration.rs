@@ -284,6 +284,7 @@ pub(crate) async fn build(
     let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
+    let missing_heartbeat = summary::missing_heartbeat(&plan);
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
@@ -327,6 +328,7 @@ pub(crate) async fn build(
             handle: Some(router.handle()),
             member: stores.member().cloned(),
             node_agents,
+            missing_heartbeat,
         })),
         Stores::Memory(..) => None,
     };

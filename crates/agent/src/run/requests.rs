@@ -66,6 +66,8 @@ pub(crate) struct Tools {
     pub(crate) member: Option<Arc<Member>>,
     /// The source `agents` of the running router.
     pub(crate) node_agents: Option<Agents>,
+    /// The line for `status` if the running agent has no heartbeat.
+    pub(crate) missing_heartbeat: &'static str,
 }
 
 impl Tools {
@@ -82,6 +84,7 @@ impl Tools {
             handle: Some(handle),
             member: None,
             node_agents: None,
+            missing_heartbeat: "",
         }
     }
 

@@ -1,18 +1,23 @@
 //! The questions of `tidegate init`. Each is repeated until the configuration is valid with its answer.
 
 use std::io;
+use std::time::Duration;
 
 use tidegate::base::expand_home;
 use tidegate::config::Registry;
 use tidegate::sinks::console::escape;
+use tokio::time::Instant;
 
 use super::integration::{Integration, sink_names};
-use super::settings::{APP_TOKEN_FILE, PASSWORD_FILE, Settings, path_in};
+use super::settings::{APP_TOKEN_FILE, HEARTBEAT_FILE, PASSWORD_FILE, Settings, path_in};
 use crate::prompt;
+
+/// The time within which a script answers each question.
+const SCRIPT_DELAY: Duration = Duration::from_secs(2);
 
 /// Asks for all settings.
 pub(super) async fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
-    let mut dialogue = Dialogue { settings, registry };
+    let mut dialogue = Dialogue { settings, registry, is_script: true };
     let question = "Addresses of your KurrentDB nodes, such as https://node1:2113 (empty: only monitor this machine)";
     dialogue.ask(question, |settings, answer| {
         settings.nodes = nodes(answer);
@@ -24,7 +29,7 @@ pub(super) async fn ask(settings: &mut Settings, registry: &Registry) -> io::Res
         dialogue.ask_about_nodes().await?;
     }
     while dialogue.ask_for_integration()? {}
-    Ok(())
+    dialogue.ask_for_heartbeat()
 }
 
 /// Splits a list of addresses. A connection string has commas of its own.
@@ -46,6 +51,8 @@ fn is_yes(answer: &str) -> Result<bool, String> {
 struct Dialogue<'a> {
     settings: &'a mut Settings,
     registry: &'a Registry,
+    /// Whether each answer so far has come at once.
+    is_script: bool,
 }
 
 impl Dialogue<'_> {
@@ -113,6 +120,27 @@ impl Dialogue<'_> {
         Ok(true)
     }
 
+    /// Scripts for earlier versions do not answer this question, so it does not wait for them.
+    fn ask_for_heartbeat(&mut self) -> io::Result<()> {
+        if self.settings.secret_path(HEARTBEAT_FILE).exists() {
+            eprintln!("Using the heartbeat URL in the file {HEARTBEAT_FILE}.");
+            self.settings.has_heartbeat = true;
+            return Ok(());
+        }
+        let timeout = self.is_script.then_some(SCRIPT_DELAY);
+        let question =
+            "Heartbeat URL of a service that alerts you if the agent stops, such as healthchecks.io (empty: none)";
+        self.repeat(
+            question,
+            |question| prompt::optional_line(question, timeout),
+            |settings, answer| {
+                settings.secrets.insert(HEARTBEAT_FILE.to_owned(), answer.to_owned());
+                settings.has_heartbeat = true;
+                Ok(())
+            },
+        )
+    }
+
     fn ask_about_buttons(&mut self) -> io::Result<()> {
         let question = "Add an Acknowledge button to the messages? It needs an app-level token (yes or no; empty: no)";
         self.ask(question, |settings, answer| {
@@ -155,11 +183,13 @@ impl Dialogue<'_> {
     fn repeat(
         &mut self,
         question: &str,
-        read: fn(&str) -> io::Result<Vec<u8>>,
+        read: impl Fn(&str) -> io::Result<Vec<u8>>,
         mut apply: impl FnMut(&mut Settings, &str) -> Result<(), String>,
     ) -> io::Result<()> {
         loop {
+            let asked_at = Instant::now();
             let line = read(question)?;
+            self.is_script &= asked_at.elapsed() < SCRIPT_DELAY;
             let mut changed = self.settings.clone();
             let result = match str::from_utf8(&line).map(str::trim) {
                 Ok("") => return Ok(()),

@@ -24,6 +24,8 @@ pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
 /// The file with the token for the buttons in Slack.
 pub(super) const APP_TOKEN_FILE: &str = "slack-app-token";
 
+/// The file with the URL of the heartbeat.
+pub(super) const HEARTBEAT_FILE: &str = "heartbeat-url";
 /// Enough for a gossip round in which a node does not respond.
 const STATE_TIMEOUT: Duration = Duration::from_secs(7);
 
@@ -49,6 +51,7 @@ const DEFAULT_ROUTE: &str = "
 ";
 
 #[derive(Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is the answer to a question")]
 pub(super) struct Settings {
     pub(super) file: PathBuf,
     pub(super) nodes: Vec<String>,
@@ -64,6 +67,7 @@ pub(super) struct Settings {
     pub(super) memory: Option<String>,
     pub(super) integrations: Vec<Integration>,
     pub(super) has_slack_buttons: bool,
+    pub(super) has_heartbeat: bool,
     /// The secrets to write, by the name of their file.
     pub(super) secrets: BTreeMap<String, String>,
 }
@@ -143,6 +147,7 @@ impl Settings {
             .filter_map(|number| self.secret_file(number))
             .chain(password)
             .chain(app_token)
+            .chain(self.has_heartbeat.then(|| HEARTBEAT_FILE.to_owned()))
             .collect()
     }
 
@@ -174,6 +179,10 @@ impl Settings {
         // Writing to a String cannot fail.
         text.push_str("[status]                            # the status page and health checks\n");
         let _ = write!(text, "listen = \"{STATUS_ADDRESS}\"\n\n");
+        let (prefix, url) =
+            (if self.has_heartbeat { "" } else { "# " }, secret(HEARTBEAT_FILE, "https://heartbeat.example"));
+        let table = format!("{prefix}[heartbeat]");
+        let _ = write!(text, "{table:<36}# a service that alerts you if the agent stops\n{prefix}url = {url}\n\n");
         if self.nodes.is_empty() || self.host {
             text.push_str(
                 "[[source]]\ntype = \"host\"                       # load, memory and disks of this machine\n",

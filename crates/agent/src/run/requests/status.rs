@@ -63,6 +63,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
         + &coverage
         + &node_agents::describe(&nodes, now, request.all)
         + &components(&snapshot, store)
+        + tools.missing_heartbeat
         + &version
         + &agents)
 }
