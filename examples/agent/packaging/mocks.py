@@ -1,6 +1,7 @@
-"""The mocks for `verify-service`: `mocks.py cluster|services DIRECTORY`.
+"""The mocks for `verify-service`: `mocks.py node|billing|services DIRECTORY`.
 
-`cluster` serves node1 to node3 over TLS. A node is down while DIRECTORY has a file with its name and the ending `.down`.
+`node` serves node1 to node3 over TLS, and `billing` a second cluster. A node is down while DIRECTORY has a file with its name and the
+ending `.down`.
 `services` is Slack and PagerDuty on port 8080, and appends each request to DIRECTORY/requests.
 """
 
@@ -14,7 +15,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 DIRECTORY = Path(sys.argv[2])
-NODES = {f"node{number}": f"10.77.0.1{number}" for number in (1, 2, 3)}
+CLUSTER = 2 if sys.argv[1] == "billing" else 1
+NODES = {f"{sys.argv[1]}{number}": f"10.77.0.{CLUSTER}{number}" for number in (1, 2, 3)}
 PASSWORDS = {"admin": "changeit", "ops": "changeit"}
 METRICS = """# TYPE kurrentdb_sys_disk_bytes gauge
 kurrentdb_sys_disk_bytes{disk="/var/lib/kurrentdb",kind="used"} 10000000000
@@ -30,15 +32,15 @@ def is_down(name: str) -> bool:
 def member(name: str) -> dict[str, object]:
     positions = ["lastCommitPosition", "writerCheckpoint", "chaserCheckpoint"]
     return {
-        "instanceId": f"00000000-0000-4000-8000-00000000000{name[-1]}",
+        "instanceId": f"00000000-0000-4000-8000-0000000000{CLUSTER}{name[-1]}",
         "timeStamp": datetime.now(UTC).isoformat(),
-        "state": "Leader" if name == "node1" else "Follower",
+        "state": "Leader" if name.endswith("1") else "Follower",
         "isAlive": not is_down(name),
         "httpEndPointIp": name,
         "httpEndPointPort": 2113,
         "epochNumber": 1,
         "epochPosition": 0,
-        "epochId": "00000000-0000-4000-8000-0000000000e1",
+        "epochId": f"00000000-0000-4000-8000-0000000000e{CLUSTER}",
         "esVersion": "25.1.0",
     } | dict.fromkeys(positions, 4096)
 
