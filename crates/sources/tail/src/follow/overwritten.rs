@@ -15,6 +15,8 @@ use super::handle::Handle;
 const WINDOW: usize = 64 * 1024;
 /// The longest text that a program is expected to repeat at each start.
 const BANNER: usize = 8 * 1024;
+/// The form of a time in a line of KurrentDB.
+const TIME: &[u8] = b"00:00:00.000";
 
 /// The last bytes before a position, as they were read.
 #[derive(Debug, Default)]
@@ -22,14 +24,19 @@ pub(super) struct Recent {
     bytes: VecDeque<u8>,
     /// The offset after them. They are invalid if the position has jumped.
     end: u64,
+    /// The offset from which they were passed on. Earlier ones may have been overwritten while the source was stopped.
+    certain_from: u64,
 }
 
 impl Recent {
-    /// Reads the bytes before a valid position, unless they are known.
-    pub(super) fn fill(&mut self, file: &Handle, offset: u64) -> io::Result<()> {
-        if self.end != offset && matches!(file, Handle::Plain(_)) {
-            let bytes = read_before(file, offset, WINDOW)?;
-            *self = Self { bytes: bytes.into(), end: offset };
+    /// Reads the bytes before a valid position, unless they are known. `modified`: the file's last change, in seconds.
+    pub(super) fn fill(&mut self, file: &Handle, position: &FilePosition, modified: u64) -> io::Result<()> {
+        let end = position.offset;
+        if self.end != end && matches!(file, Handle::Plain(_)) {
+            // A new position has no time. It skips the earlier lines on purpose.
+            let is_unchanged = position.modified == modified || position.modified == 0;
+            let bytes = read_before(file, end, WINDOW)?.into();
+            *self = Self { bytes, end, certain_from: if is_unchanged { 0 } else { end } };
         }
         Ok(())
     }
@@ -46,7 +53,7 @@ impl Recent {
 
     /// Compares the bytes with the file. Returns the runs of complete lines that have changed, and makes the position valid again.
     ///
-    /// Returns `None` if nothing has changed, or if the file has begun again.
+    /// Returns `None` if nothing has changed, if the file has begun again, or if earlier changes may have been missed.
     pub(super) fn overwritten(
         &mut self,
         file: &Handle,
@@ -57,12 +64,13 @@ impl Recent {
         }
         let mut new = read_before(file, self.end, self.bytes.len())?;
         let old = &*self.bytes.make_contiguous();
-        let is_whole_file = self.end == old.len() as u64;
-        if new == old
-            || new.len() < old.len()
-            || may_have_begun_again(&new, old, is_whole_file)
-            || !position.has_same_head(file)?
-        {
+        if new == old || new.len() < old.len() {
+            return Ok(None);
+        }
+        let start = self.end - old.len() as u64;
+        let same = new.iter().zip(old).take_while(|(new, old)| new == old).count();
+        let is_certain = start + same as u64 >= self.certain_from;
+        if !is_certain || may_begin_earlier(&old[..same], start == 0) || !position.has_same_head(file)? {
             return Ok(None);
         }
         let Some(last_line) = memchr::memrchr(b'\n', &new).map(|end| end + 1) else { return Ok(None) };
@@ -74,24 +82,21 @@ impl Recent {
             new.truncate(last_line);
         }
         position.before = new.len().checked_sub(position.edge()).map(|start| digest(&new[start..]));
-        *self = Self { bytes: new.into(), end: position.offset };
+        (self.bytes, self.end) = (new.into(), position.offset);
         Ok(Some(runs))
     }
 }
 
-/// Returns whether the file may have been truncated, and reached its former size with the same banner between two reads.
-fn may_have_begun_again(new: &[u8], old: &[u8], is_whole_file: bool) -> bool {
-    let same = new.iter().zip(old).take_while(|(new, old)| new == old).count();
-    if !is_whole_file {
-        return same < EDGE && new.last_chunk::<EDGE>() != old.last_chunk();
+/// Returns whether a change may begin before the `same` bytes that precede it, as after a truncation.
+fn may_begin_earlier(same: &[u8], is_start_of_file: bool) -> bool {
+    if !is_start_of_file {
+        return same.len() < EDGE;
     }
-    // A line with a time is not repeated at the next start.
+    // A program repeats its banner at each start, but no time with milliseconds.
     let is_time = |text: &[u8]| {
-        text.iter()
-            .zip(b"00:00:00")
-            .all(|(byte, form)| if *form == b':' { byte == form } else { byte.is_ascii_digit() })
+        text.iter().zip(TIME).all(|(byte, form)| if *form == b'0' { byte.is_ascii_digit() } else { byte == form })
     };
-    same < BANNER && !old[..same].windows(8).any(is_time)
+    same.len() < BANNER && !same.windows(TIME.len()).any(is_time)
 }
 
 fn read_before(file: &Handle, offset: u64, most: usize) -> io::Result<Vec<u8>> {

@@ -75,7 +75,7 @@ fn append(path: &Path, text: &str) {
 }
 
 fn lines(name: &str, numbers: std::ops::Range<usize>) -> Vec<String> {
-    numbers.map(|number| format!("12:00:00 {name} {number} {}", "x".repeat(1 + number * 7 % 90))).collect()
+    numbers.map(|number| format!("12:00:00.000 {name} {number} {}", "x".repeat(1 + number * 7 % 90))).collect()
 }
 
 /// The server writes at its own position, in pieces of any size. Other processes append in between.
@@ -111,6 +111,45 @@ fn lines_that_overwrite_others_arrive_once() {
         let count = |line: &String| messages.iter().filter(|message| *message == line).count();
         let wrong: Vec<_> = expected.iter().filter(|line| count(line) != 1).collect();
         assert!(wrong.is_empty(), "{before} {piece}: {wrong:?}");
+    }
+}
+
+/// The source cannot know these lines, so it repeats the file rather than lose them.
+#[test]
+fn lines_that_were_overwritten_during_a_stop_or_before_the_window_are_not_lost() {
+    for (others, is_stopped) in [(300, true), (1_500, false)] {
+        let mut fixture = Fixture::new();
+        let path = fixture.path("log20260724.json");
+        let mut server = fs::File::create(&path).expect("a file");
+        let expected = lines("server", 0..5_000);
+        writeln!(server, "{}", expected[..3_000].join("\n")).expect("written");
+        append(&path, &(lines("OTHER", 0..others).join("\n") + "\n"));
+        let mut messages = fixture.run(9);
+        for (seconds, piece) in (1..).zip(expected[3_000..].chunks(20)) {
+            writeln!(server, "{}", piece.join("\n")).expect("written");
+            server.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(seconds)).expect("set");
+            if is_stopped && seconds == 1 {
+                let files = fixture.follower.files.iter().map(|file| &file.position);
+                let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
+                fixture.follower = Follower::new(fixture.follower.settings.clone(), Some(&cursor));
+            }
+            messages.extend(fixture.run(1));
+        }
+        let messages: std::collections::BTreeSet<String> = messages.into_iter().chain(fixture.run(9)).collect();
+        assert_eq!(expected.iter().find(|line| !messages.contains(*line)), None, "{others}");
+    }
+}
+
+#[test]
+fn short_file_that_a_job_rewrites_is_read_from_its_start() {
+    let mut fixture = Fixture::new();
+    let path = fixture.path("log20260724.json");
+    for run in 1..4 {
+        let all = [format!("daily at 02:00:00 {}", "-".repeat(1_100)), format!("run {run}"), "failed".to_owned()];
+        let mut file = fs::File::create(&path).expect("a file");
+        writeln!(file, "{}", all.join("\n")).expect("written");
+        file.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(run)).expect("set");
+        assert_eq!(fixture.run(9), all);
     }
 }
 
