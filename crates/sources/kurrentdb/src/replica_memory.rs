@@ -96,6 +96,8 @@ impl ReplicaScale {
             self.ratio = match self.voters {
                 _ if has_changed => None,
                 None => self.ratio,
+                // The voting nodes have outgrown the configured memory, so their limit is no share of it.
+                Some(voters) if voters > configured * (1.0 + RESERVED + TOLERANCE) => self.ratio,
                 Some(voters) if is_same(own, voters) => None,
                 // Only the voting nodes have got more memory or a higher limit.
                 Some(voters) if is_default(own) && !is_default(voters) => None,
@@ -199,6 +201,7 @@ mod tests {
             (600.0, Some(1_200.0), 1_000.0),
             (300.0, Some(600.0), 1_000.0),
             (300.0, Some(600.0), 500.0),
+            (300.0, Some(1_200.0), 500.0),
         ] {
             scale.voters = voters;
             assert_eq!(
