@@ -13,9 +13,9 @@ pub(crate) fn line(question: &str) -> io::Result<Vec<u8>> {
 }
 
 /// Like [`line`], but returns an empty line at the end of the input, and if nothing arrives within `timeout`.
-pub(crate) fn optional_line(question: &str, timeout: Option<Duration>) -> io::Result<Vec<u8>> {
+pub(crate) fn optional_line(question: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     eprint!("{question}\n> ");
-    if timeout.is_some_and(|timeout| !has_input_within(timeout)) {
+    if !has_input_within(timeout) {
         eprintln!();
         return Ok(Vec::new());
     }

@@ -14,6 +14,8 @@ use crate::prompt;
 
 /// The time within which a script answers each question.
 const SCRIPT_DELAY: Duration = Duration::from_secs(2);
+/// The wait for the last answer of a person, who may first have to create the check. A slow script continues after it.
+const PERSON_DELAY: Duration = Duration::from_mins(5);
 
 /// Asks for all settings.
 pub(super) async fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
@@ -120,14 +122,14 @@ impl Dialogue<'_> {
         Ok(true)
     }
 
-    /// Scripts for earlier versions do not answer this question, so it does not wait for them.
+    /// Scripts for earlier versions do not answer this question, so the wait is limited.
     fn ask_for_heartbeat(&mut self) -> io::Result<()> {
         if self.settings.secret_path(HEARTBEAT_FILE).exists() {
             eprintln!("Using the heartbeat URL in the file {HEARTBEAT_FILE}.");
             self.settings.has_heartbeat = true;
             return Ok(());
         }
-        let timeout = self.is_script.then_some(SCRIPT_DELAY);
+        let timeout = if self.is_script { SCRIPT_DELAY } else { PERSON_DELAY };
         let question =
             "Heartbeat URL of a service that alerts you if the agent stops, such as healthchecks.io (empty: none)";
         self.repeat(
