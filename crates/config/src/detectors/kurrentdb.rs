@@ -79,14 +79,12 @@ pub(super) fn expiry(section: &Section<'_>, mut builder: ThresholdBuilder) -> Re
     }
     let left = |seconds: f64| describe::duration(Duration::try_from_secs_f64(-seconds).unwrap_or_default());
     let (open, critical) = (left(builder.open().limit()), builder.critical().map(left).unwrap_or_default());
-    let later = match builder.fits_lifetime() {
-        (true, true) => " (at most a quarter and a tenth of the lifetime)",
-        (true, false) => " (the warning from at most a quarter of the lifetime)",
-        (false, true) => " (at most a tenth of the lifetime)",
-        (false, false) => "",
-    };
-    section
-        .set_rule(format!("opens {open} before the date, critical from {critical}{later}, closes with a later date"));
+    let (open_fits, critical_fits) = builder.fits_lifetime();
+    let quarter = if open_fits { " (at most a quarter of the lifetime)" } else { "" };
+    let tenth = if critical_fits { " (at most a tenth of the lifetime)" } else { "" };
+    section.set_rule(format!(
+        "opens {open} before the date{quarter}, critical from {critical}{tenth}, closes with a later date"
+    ));
     finish!(section, builder, keys, None)
 }
 

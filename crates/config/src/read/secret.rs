@@ -109,7 +109,11 @@ fn read_external<'a, V: Visitor<'a>>(
 /// Checks the content of an external secret. If the report allows it, an unreadable one is only recorded.
 fn check(reader: Reader<'_>, secret: &Secret) -> Result<(), String> {
     let error = match secret.reveal() {
-        Ok(text) if has_stray_control(&text) => return Err(format!("the secret from {secret} {CONTROL}")),
+        Ok(text) if has_stray_control(&text) => {
+            let problem =
+                if text.starts_with('{') { "has several lines, but is not a complete JSON object" } else { CONTROL };
+            return Err(format!("the secret from {secret} {problem}"));
+        }
         Ok(_) => return Ok(()),
         Err(error) => error,
     };

@@ -25,7 +25,7 @@ fn with(keys: &str) -> Plan {
 #[test]
 fn a_configured_certificate_threshold_no_longer_fits_the_lifetime() {
     for (keys, expected) in [
-        ("", "30 d before the date, critical from 7 d (at most a quarter and a tenth"),
+        ("", "30 d before the date (at most a quarter of the lifetime), critical from 7 d (at most a tenth"),
         ("open = { below = '3d' }", "3 d before the date, critical from 3 d (at most a tenth"),
         ("open = { below = '3d' }\ncritical = '1d'", "critical from 1 d, closes"),
     ] {
