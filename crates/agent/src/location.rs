@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use tidegate::base::pod;
 use tidegate::config::{Config, Registry};
 use tidegate::detect::internal::Invocation;
 use tidegate::event::internal::host;
@@ -55,7 +56,7 @@ impl Location {
     pub(crate) fn invocation(&self) -> Invocation {
         let has_sudo = std::env::var_os("SUDO_USER").is_some();
         let named = if let Self::Named(path) = self { Some(&**path) } else { None };
-        invocation(has_sudo, named.filter(|path| *path != Path::new(DEFAULT_FILE)))
+        invocation(has_sudo, named.filter(|path| *path != Path::new(DEFAULT_FILE))).with_pod(pod::own().map(Into::into))
     }
 
     /// Refuses a command about alerts on a node agent, unless the user has named its file. It would not find the alert, or
@@ -98,12 +99,13 @@ fn host_of(url: &str) -> &str {
 }
 
 /// Returns the form of the commands that reach an agent with this file.
-pub(crate) fn invocation_for_agent(file: Option<&Path>, starter: Starter) -> Invocation {
+pub(crate) fn invocation_for_agent(file: Option<&Path>, starter: Starter, pod: Option<String>) -> Invocation {
     // The person who has started an agent by hand runs the commands in its directory.
-    let is_local = |file: &Path| starter == Starter::Other && file.file_name().is_some_and(|name| name == DEFAULT_FILE);
+    let is_by_hand = starter == Starter::Other && pod.is_none();
+    let is_local = |file: &Path| is_by_hand && file.file_name().is_some_and(|name| name == DEFAULT_FILE);
     let is_found = |file: &Path| service::is_file(file) || is_local(file);
     let absolute = file.filter(|file| !is_found(file)).and_then(|file| std::path::absolute(file).ok());
-    invocation(starter == Starter::System && file.is_some(), absolute.as_deref())
+    invocation(starter == Starter::System && file.is_some(), absolute.as_deref()).with_pod(pod.map(Into::into))
 }
 
 fn invocation(has_sudo: bool, file: Option<&Path>) -> Invocation {
@@ -125,7 +127,12 @@ mod tests {
             (Starter::Other, "tidegate.toml", "tidegate status"),
             (Starter::Other, "/opt/orders.toml", "tidegate status --config /opt/orders.toml"),
         ] {
-            assert_eq!(invocation_for_agent(Some(file.as_ref()), starter).command("status"), expected);
+            assert_eq!(invocation_for_agent(Some(file.as_ref()), starter, None).command("status"), expected);
         }
+        assert_eq!(
+            invocation_for_agent(Some("/a/tidegate.toml".as_ref()), Starter::Other, Some("a-0".to_owned()))
+                .command("status"),
+            "kubectl exec a-0 -- tidegate status --config /a/tidegate.toml"
+        );
     }
 }

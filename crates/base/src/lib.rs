@@ -30,6 +30,8 @@ mod clock;
 pub mod error;
 mod manual_clock;
 mod path;
+#[doc(hidden)]
+pub mod pod;
 mod random;
 #[doc(hidden)]
 pub mod renewal;

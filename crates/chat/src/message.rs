@@ -9,6 +9,8 @@ use crate::Format;
 
 /// The longest kind of event, name of a reading and the like.
 const NAME: usize = 150;
+/// The longest command for the guide, with the kind.
+const COMMAND: usize = 250;
 const MAX_READINGS: usize = 12;
 /// The limits of the services leave room for three links, and ntfy accepts no more.
 const MAX_LINKS: usize = 3;
@@ -163,7 +165,7 @@ impl Message {
         message.links = issue.links();
         message.links.retain(|link| link.url.len() <= format.link);
         message.links.truncate(MAX_LINKS);
-        message.guide_command = issue.guide_command().map(|command| format.line(&command, NAME));
+        message.guide_command = issue.guide_command().map(|command| format.line(&command, COMMAND));
         message.add_field("Where", resource(&location(&issue.key), format));
         let changed_at = figure::time(issue.at);
         let change = if issue.is_moved() {

@@ -1,18 +1,18 @@
 //! Composes the texts of an event from the words of its detector. No other code edits these texts.
 //!
 //! The ledger keeps each issue as its detector has worded it. Every event is composed from those texts, in this order: the
-//! borrowed remedies, the safeguard, the platform's commands, the notes, the stability, the title of an ended problem, and the
-//! state after a crash. Where the result differs from the original texts, the issue's record has both.
+//! borrowed remedies, the safeguard, the platform's commands, the notes, the stability, the title of an ended problem, the
+//! state after a crash, and the paths of a machine. Where the result differs from the original texts, the issue's record has both.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_event::internal::{
-    Circumstances, Comeback, Kind, NODE_AGENT_PART, RECOVERED, Reported, Saved, node_names, saved, with_nodes,
+    Circumstances, Comeback, Kind, NODE_AGENT_PART, NOT_MEASURED, RECOVERED, Reported, Saved, has_host_path,
+    node_names, saved, with_nodes, without_host_paths,
 };
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
 
-use crate::invocation::Invocation;
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::kinds::title;
@@ -30,7 +30,6 @@ pub(crate) const CLOSE: &str = "`tidegate close EPISODE`";
 pub(crate) struct Composer {
     pub(crate) notes: Notes,
     pub(crate) platforms: Platforms,
-    pub(crate) invocation: Invocation,
     /// The state after the last gossip round, by cluster.
     pub(crate) clusters: BTreeMap<Option<Name>, Arc<ClusterState>>,
 }
@@ -127,12 +126,23 @@ impl Composer {
             Some(false) => Circumstances::NO_LEADER,
             None => "",
         };
-        Message {
-            summary: title.unwrap_or_else(|| report.details.summary.clone() + node + cluster),
-            cause: format!("{cause}{notes}"),
-            remedy,
-            saved,
+        let (summary, cause) =
+            (title.unwrap_or_else(|| report.details.summary.clone() + node + cluster), format!("{cause}{notes}"));
+        // 7. The paths of a machine that a pod measures.
+        saved.is_on_host = self.is_on_host(key);
+        if saved.is_on_host || (**key.kind() == *NOT_MEASURED && self.is_measured_by_pod(key)) {
+            let remedy = without_host_paths(&remedy).into();
+            return Message { summary: without_host_paths(&summary), cause: without_host_paths(&cause), remedy, saved };
         }
+        Message { summary, cause, remedy, saved }
+    }
+
+    fn is_on_host(&self, key: &IssueKey) -> bool {
+        key.resource().part.as_deref().is_some_and(has_host_path) && self.is_measured_by_pod(key)
+    }
+
+    fn is_measured_by_pod(&self, key: &IssueKey) -> bool {
+        Kind::of(key).is_some() && self.platforms.measuring_pod(key.resource()).is_some()
     }
 
     /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
@@ -155,15 +165,20 @@ impl Composer {
         // A pending problem of a whole cluster does not name its nodes, so it may be about any last copy.
         let copies = self.cluster(key).filter(|_| key.resource().node.is_none()).map(ClusterState::last_copies);
         let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
-        Some(self.with_invocation(&key, self.remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open))))
+        let remedy =
+            self.with_invocation(&key, self.remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open)));
+        Some(if self.is_on_host(&key) { without_host_paths(&remedy).into() } else { remedy })
     }
 
     /// Returns a remedy whose `tidegate` commands reach this agent. The alert of another program stays as it is.
     fn with_invocation(&self, key: &IssueKey, remedy: Name) -> Name {
+        let invocation = &self.platforms.invocation;
         let adapted = match key.resource().part.as_deref() {
             _ if key.origin() != Origin::Own => None,
-            Some(NODE_AGENT_PART) => self.invocation.on_node().adapt(&remedy),
-            _ => self.invocation.adapt(&remedy),
+            Some(NODE_AGENT_PART) => {
+                invocation.on_node(self.platforms.measuring_pod(key.resource()).cloned()).adapt(&remedy)
+            }
+            _ => invocation.adapt(&remedy),
         };
         adapted.map_or(remedy, Name::from)
     }
@@ -266,6 +281,7 @@ mod tests {
     use tidegate_event::{EpisodeId, EventLoss, NodeState, Resource, Severity};
 
     use super::*;
+    use crate::invocation::Invocation;
     use crate::test_util::{at, node};
 
     #[test]
@@ -324,7 +340,8 @@ mod tests {
 
     #[test]
     fn command_for_a_node_does_not_name_the_central_file() {
-        let composer = Composer { invocation: Invocation::new("tidegate", true, Some("/a")), ..Composer::default() };
+        let mut composer = Composer::default();
+        composer.platforms.invocation = Invocation::new("tidegate", true, Some("/a"));
         for (part, flag) in [(NODE_AGENT_PART, ""), ("metrics", " --config /a")] {
             let key = IssueKey::new("not-measured", node("a").with_part(part));
             assert_eq!(

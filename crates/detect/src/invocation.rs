@@ -1,8 +1,10 @@
 //! The form in which people run the commands of the agent.
 
+use tidegate_event::Name;
+use tidegate_event::internal::Pod;
 use tidegate_event::text::spans;
 
-use crate::remedy::shell_word;
+use crate::remedy::{kubectl_arguments, shell_word, with_period};
 
 /// The name of the program in the texts of detectors and sources.
 const PROGRAM: &str = "tidegate";
@@ -12,6 +14,10 @@ const WITH_FILE: [&str; 13] = [
     "test",
 ];
 
+/// The starts of the commands that need a stopped agent, in whose pod no command can run.
+const WHILE_STOPPED: [&str; 3] = ["repair", "close --integration", "state import"];
+const OWN_POD: &str = " On Kubernetes, that command needs a pod of its own; see \"Kubernetes\" in the manual.";
+
 /// The words around a command that make it reach the agent: `sudo tidegate ack ID --config FILE`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Invocation {
@@ -19,6 +25,8 @@ pub struct Invocation {
     has_sudo: bool,
     /// The flag that names the configuration file, with a leading space. Empty if the commands find the file.
     file_flag: String,
+    /// The agent's [pod](Pod::named).
+    pod: Option<Name>,
 }
 
 impl Default for Invocation {
@@ -31,21 +39,42 @@ impl Invocation {
     /// Creates the form for a program. `file`: the configuration file, if the commands must name it.
     pub fn new(program: &str, has_sudo: bool, file: Option<&str>) -> Self {
         let file_flag = file.map(|file| format!(" --config {}", shell_word(file))).unwrap_or_default();
-        Self { program: program.to_owned(), has_sudo, file_flag }
+        Self { program: program.to_owned(), has_sudo, file_flag, pod: None }
     }
 
-    /// Returns the form for a node, whose agent has another file than the central one.
-    pub(crate) fn on_node(&self) -> Self {
-        Self { file_flag: String::new(), ..self.clone() }
+    /// Sets the agent's pod, as `NAMESPACE/POD` or `POD`. The commands then go through `kubectl exec`.
+    pub fn with_pod(self, pod: Option<Name>) -> Self {
+        Self { pod, ..self }
+    }
+
+    /// Returns the agent's pod.
+    pub fn pod(&self) -> Option<&Name> {
+        self.pod.as_ref()
+    }
+
+    /// Returns the form for a node, whose agent has another file and `pod` than the central one.
+    pub(crate) fn on_node(&self, pod: Option<Name>) -> Self {
+        // The agent on a machine is a service, even if the central one runs in a pod.
+        Self {
+            program: self.program.clone(),
+            has_sudo: self.has_sudo || self.pod.is_some(),
+            file_flag: String::new(),
+            pod,
+        }
     }
 
     /// Returns the command line with these arguments, such as `status --all`.
     pub fn command(&self, arguments: &str) -> String {
-        let Self { program, has_sudo, file_flag } = self;
+        let Self { program, has_sudo, file_flag, pod } = self;
         let reads_file = arguments.split(' ').next().is_some_and(|name| WITH_FILE.contains(&name));
-        let sudo = if reads_file && *has_sudo { "sudo " } else { "" };
+        let start = match pod {
+            Some(_) if needs_stop(arguments) => String::new(),
+            Some(pod) => format!("kubectl exec {} -- ", kubectl_arguments(&[Pod::named(pod)])),
+            None if reads_file && *has_sudo => "sudo ".to_owned(),
+            None => String::new(),
+        };
         let file_flag = if reads_file && !arguments.contains("--config") { file_flag } else { "" };
-        format!("{sudo}{program} {arguments}{file_flag}")
+        format!("{start}{program} {arguments}{file_flag}")
     }
 
     /// Converts a command line that starts with `tidegate`. Any other stays as it is.
@@ -62,8 +91,16 @@ impl Invocation {
         let parts = spans(text).into_iter().map(|span| {
             if span.is_code { format!("`{}`", self.adapt_command(span.text)) } else { span.text.to_owned() }
         });
-        Some(parts.collect::<String>()).filter(|adapted| adapted != text)
+        let mut adapted: String = parts.collect();
+        if self.pod.is_some() && text.split("`tidegate ").skip(1).any(needs_stop) && !text.ends_with(OWN_POD) {
+            adapted = with_period(&adapted) + OWN_POD;
+        }
+        (adapted != text).then_some(adapted)
     }
+}
+
+fn needs_stop(arguments: &str) -> bool {
+    WHILE_STOPPED.iter().any(|start| arguments.starts_with(start))
 }
 
 #[cfg(test)]
@@ -84,5 +121,18 @@ mod tests {
             assert_eq!(invocation.adapt(&expected), None);
         }
         assert_eq!(Invocation::default().adapt(text), None);
+    }
+
+    #[test]
+    fn commands_for_a_pod_go_through_kubectl_unless_they_need_a_stopped_agent() {
+        for (pod, text, expected) in [
+            ("shop/a-0", "`tidegate ack 1`", "`kubectl exec a-0 -n shop -- tidegate ack 1`".to_owned()),
+            ("a;0", "`tidegate guide b`", "`kubectl exec 'a;0' -- tidegate guide b`".to_owned()),
+            ("a-0", "Run `tidegate repair`", format!("Run `tidegate repair`.{OWN_POD}")),
+        ] {
+            let invocation = Invocation::default().with_pod(Some(pod.into()));
+            assert_eq!(invocation.adapt(text).as_ref(), Some(&expected));
+            assert_eq!(invocation.adapt(&expected), None);
+        }
     }
 }

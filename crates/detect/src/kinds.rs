@@ -8,6 +8,7 @@ mod figures;
 pub(crate) mod metrics;
 pub(crate) mod notes;
 pub(crate) mod payloads;
+mod pods;
 pub(crate) mod title;
 mod trend;
 

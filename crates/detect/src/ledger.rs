@@ -422,7 +422,9 @@ impl Ledger {
         self.forget_cluster(resource);
         let covered = |key: &&IssueKey| resource.covers(key.resource());
         let keys: Vec<IssueKey> = self.open.keys().filter(covered).cloned().collect();
-        keys.iter().filter_map(|key| self.close(key, why, at)).collect()
+        let closed = keys.iter().filter_map(|key| self.close(key, why, at)).collect();
+        self.composer.platforms.remove_node_agents(resource);
+        closed
     }
 
     /// Reinstates a resource and everything that belongs to it. A node of a retired cluster stays retired.

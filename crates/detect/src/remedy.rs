@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use foldhash::HashSet;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tidegate_event::internal::Part;
+use tidegate_event::internal::{Part, Pod};
 use tidegate_event::{Labels, Name, Resource, Sample};
 
 use crate::kinds::commands::RECOVERY;
@@ -130,6 +130,12 @@ impl<'a> Target<'a> {
         self.resource.node.as_ref().map_or_else(|| "the node".to_owned(), |node| format!("node {}", plain_name(node)))
     }
 
+    /// Returns the entry for the node in `nodes` or `removed` of the source `agents`.
+    pub(crate) fn entry(&self) -> String {
+        let names = [&self.resource.cluster, &self.resource.node].into_iter().flatten();
+        names.map(|name| plain_name(name)).collect::<Vec<_>>().join("/")
+    }
+
     /// Returns the command that starts a scavenge, or only the request if the name of the node has no port, as that of a
     /// machine.
     pub(crate) fn scavenge(&self) -> String {
@@ -222,6 +228,12 @@ pub(crate) fn with_period(remedy: &str) -> String {
 /// Returns a name for a sentence. A backtick in it would start code, or shift the start of the next command.
 pub(crate) fn plain_name(name: &str) -> String {
     name.replace('`', "'")
+}
+
+/// Returns the names of pods, and the namespace of the first.
+pub(crate) fn kubectl_arguments(pods: &[Pod<'_>]) -> String {
+    let namespace = pods.first().and_then(|pod| pod.namespace).map(|name| format!("-n {}", shell_word(name)));
+    pods.iter().map(|pod| shell_word(pod.name)).chain(namespace).collect::<Vec<_>>().join(" ")
 }
 
 /// Quotes `text` if a shell would interpret it. The result can be part of a code span.

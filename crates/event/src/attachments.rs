@@ -74,6 +74,9 @@ pub struct Saved {
     /// Whether the program that runs the router has raised it. It is only set in a key with labels.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub raised: bool,
+    /// Whether its part is a volume of a machine that a pod has mounted below `/host`. Its texts lack that prefix.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_on_host: bool,
 }
 
 /// The facts about a cluster whose change makes an open message false. Such a message is edited at once, without a notification.

@@ -6,8 +6,8 @@ use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, text};
 
 /// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
 const LONGEST_URL: usize = 500;
-/// The longest command in characters.
-const LONGEST_COMMAND: usize = 100;
+/// The longest command in characters. It must have room for the longest names of a namespace and a pod.
+const LONGEST_COMMAND: usize = 200;
 
 /// The location of the guide, which has a section for each kind of issue that tidegate detects. Cheap to clone.
 ///
@@ -60,7 +60,7 @@ impl Guide {
 
     /// Creates the location of a command that takes the kind of issue as its last argument, such as `tidegate guide`.
     ///
-    /// The command is cut to one line of 100 characters.
+    /// The command is cut to one line of 200 characters.
     pub fn command(command: &str) -> Self {
         Self(Arc::new(Location::Command(text::line(command, LONGEST_COMMAND))))
     }

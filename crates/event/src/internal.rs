@@ -6,6 +6,7 @@ pub use crate::attachments::{
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};
+pub use crate::host_path::{has_host_path, without_host_paths};
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
     TITLE,
@@ -14,7 +15,7 @@ pub use crate::label_details::label_details;
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
 pub use crate::machine::system;
-pub use crate::node_name::{Pod, host, is_name_of, is_same_node, may_be_same_node, short_host};
+pub use crate::node_name::{NodeAgent, Pod, host, is_name_of, is_same_node, may_be_same_node, short_host};
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
@@ -123,7 +124,10 @@ pub fn set_escalation(issue: &mut IssueEvent, escalation: Option<Escalation>) {
 pub fn location(key: &IssueKey) -> Resource {
     match Kind::of(key).map(|kind| kind.part) {
         Some(Part::Other | Part::Integration) => key.resource().without_part(),
-        _ => key.resource().clone(),
+        _ => match key.resource().part.as_deref() {
+            Some(part) if key.saved().is_on_host => key.resource().clone().with_part(without_host_paths(part)),
+            _ => key.resource().clone(),
+        },
     }
 }
 

@@ -307,6 +307,8 @@ struct Wire {
     waits_for_streams: bool,
     #[serde(default)]
     raised: bool,
+    #[serde(default)]
+    is_on_host: bool,
 }
 
 #[derive(Serialize)]
@@ -356,6 +358,7 @@ impl<'de> Deserialize<'de> for IssueKey {
             moved: wire.moved,
             waits_for_streams: wire.waits_for_streams,
             raised: wire.raised,
+            is_on_host: wire.is_on_host,
         };
         Ok(key)
     }

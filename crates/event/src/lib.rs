@@ -50,6 +50,7 @@ mod fields;
 mod group;
 mod guide;
 mod handover;
+mod host_path;
 mod id;
 mod issue;
 mod key;

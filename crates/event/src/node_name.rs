@@ -5,6 +5,8 @@
 
 use std::net::IpAddr;
 
+use crate::Name;
+
 /// A Kubernetes pod.
 #[derive(Debug, Clone, Copy)]
 pub struct Pod<'a> {
@@ -14,7 +16,24 @@ pub struct Pod<'a> {
     pub namespace: Option<&'a str>,
 }
 
+/// The place where a node agent runs. The central agent sends it in a sample about that node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeAgent {
+    /// Its [pod](Pod::named); `None` outside of Kubernetes.
+    pub pod: Option<Name>,
+}
+
+impl NodeAgent {
+    /// The name of its sample.
+    pub const METRIC: &str = "tidegate.node_agent";
+}
+
 impl<'a> Pod<'a> {
+    /// Parses `NAMESPACE/POD` or `POD`.
+    pub fn named(name: &'a str) -> Self {
+        Self::from_log(name).unwrap_or(Self { name, namespace: None })
+    }
+
     /// Returns the pod of a node, if its name shows one.
     pub fn of(node: &'a str) -> Option<Self> {
         Self::from_log(node).or_else(|| Self::from_address(node))
@@ -25,15 +44,24 @@ impl<'a> Pod<'a> {
         Some(Self { name, namespace: Some(namespace) })
     }
 
-    /// Parses the address of a pod in a `StatefulSet`, whose host is `POD.SERVICE.NAMESPACE.svc` or a start of that.
+    /// Parses the address of a pod in a `StatefulSet`. Its host starts with the pod's name, and has the namespace before `svc`.
+    ///
+    /// With `fqdnTemplate`, Kurrent's operator can put the pod into any domain, and add a suffix to its name.
     fn from_address(address: &'a str) -> Option<Self> {
         let labels: Vec<&str> = host(address).split('.').collect();
-        match labels[..] {
-            [name, _, namespace, "svc", ..] if has_ordinal(name) => Some(Self { name, namespace: Some(namespace) }),
-            [name] | [name, _] if has_ordinal(name) => Some(Self { name, namespace: None }),
+        let namespace = match labels[..] {
+            [_, _, namespace, "svc", ..] | [_, namespace, "svc", ..] => Some(namespace),
             _ => None,
-        }
+        };
+        let first = labels.first().filter(|first| !has_ip_address(first))?;
+        let mut starts = std::iter::successors(Some(*first), |name| Some(name.rsplit_once('-')?.0));
+        Some(Self { name: starts.find(|name| has_ordinal(name))?, namespace })
     }
+}
+
+/// Returns whether a label is made from an IP address, such as `ip-10-0-0-1`.
+fn has_ip_address(label: &str) -> bool {
+    label.split('-').filter(|word| word.parse::<u8>().is_ok()).count() >= 4
 }
 
 /// Unlike that of a Service, the name of a pod in a `StatefulSet` ends with its number.
@@ -83,7 +111,24 @@ fn is_pod_at(node: &str, address: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use super::Pod;
     use crate::{ClusterState, NodeState};
+
+    #[test]
+    fn pod_follows_from_the_names_of_the_operator() {
+        for (address, pod) in [
+            ("db-1.db.shop.svc.cluster.local:2113", Some(("db-1", Some("shop")))),
+            ("db-1.shop.svc:2113", Some(("db-1", Some("shop")))),
+            ("db-replica-0.db-replica.example.net:2113", Some(("db-replica-0", None))),
+            ("db-2-0-qn.example.net:443", Some(("db-2-0", None))),
+            ("db.shop.svc:2113", None),
+            ("10.0.0.1:2113", None),
+            ("ip-10-0-0-1.ec2.internal:2113", None),
+            ("10-0-0-1.db.shop.svc:2113", None),
+        ] {
+            assert_eq!(Pod::of(address).map(|pod| (pod.name, pod.namespace)), pod, "{address}");
+        }
+    }
 
     #[test]
     fn a_name_resolves_to_one_node_and_never_to_a_neighbour() {

@@ -88,6 +88,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         moved: saved.moved,
         waits_for_streams: saved.waits_for_streams,
         raised: saved.raised,
+        is_on_host: saved.is_on_host,
     };
     key.transient_mut().agent = full.key.transient().agent;
     key.transient_mut().notice = full.notice();

@@ -43,6 +43,8 @@ pub struct Lack {
     pub fix: Name,
     /// Whether the source has seen that the data [has ended](Supply::ended).
     pub has_ended: bool,
+    /// Whether its machine has [no container log](Supply::absent).
+    pub is_absent: bool,
 }
 
 /// The ways to lack data. If a kind lacks several needs, the last of these counts.
@@ -70,7 +72,7 @@ impl Shortage {
 impl Lack {
     fn new(shortage: Shortage, reason: &str, fix: &str) -> Self {
         let [reason, fix] = [reason, fix].map(|words| text::line(words, LONGEST_TEXT).into());
-        Self { shortage, reason, fix, has_ended: false }
+        Self { shortage, reason, fix, has_ended: false, is_absent: false }
     }
 }
 
@@ -78,6 +80,17 @@ impl Supply {
     /// Returns the supply of [missing](Shortage::Missing) data that opens an issue even if it ended before the first start.
     pub fn ended(reason: &str, fix: &str) -> Self {
         Self::Lacking(Arc::new(Lack { has_ended: true, ..Lack::new(Shortage::Missing, reason, fix) }))
+    }
+
+    /// Returns the supply of a machine without a container log. That log is [missing](Shortage::Missing) only if the cluster has
+    /// too few.
+    pub fn absent(reason: &str, fix: &str) -> Self {
+        Self::Lacking(Arc::new(Lack { is_absent: true, ..Lack::new(Shortage::Missing, reason, fix) }))
+    }
+
+    /// Returns whether it is [absent](Self::absent).
+    pub fn is_absent(&self) -> bool {
+        self.lack().is_some_and(|lack| lack.is_absent)
     }
 
     /// Returns why data is lacking.
@@ -102,6 +115,7 @@ impl Supply {
             labels.extend([("state", state.into()), ("reason", lack.reason.clone()), ("fix", lack.fix.clone())]);
             // An older central agent ignores an unknown label, but would drop an unknown state.
             labels.extend(lack.has_ended.then(|| ("ended", "true".into())));
+            labels.extend(lack.is_absent.then(|| ("absent", "true".into())));
         }
         let sample = Sample::new(SUPPLY, resource.clone(), 1.0, "1", at).ok()?;
         Some(sample.with_labels(labels.into_iter().collect()).into())
@@ -115,7 +129,8 @@ impl Supply {
             return Some((*need, Self::Available));
         }
         let (shortage, _) = STATES.into_iter().find(|(_, name)| *name == label("state"))?;
-        let lack = Lack { has_ended: label("ended") == "true", ..Lack::new(shortage, label("reason"), label("fix")) };
+        let (has_ended, is_absent) = (label("ended") == "true", label("absent") == "true");
+        let lack = Lack { has_ended, is_absent, ..Lack::new(shortage, label("reason"), label("fix")) };
         Some((*need, Self::Lacking(Arc::new(lack))))
     }
 }

@@ -172,7 +172,8 @@ struct State {
 
 impl State {
     fn tick(&mut self, now: DateTime<Utc>) -> Intake {
-        let mut intake = Intake::new(self.nodes.remove_replaced(now));
+        let mut intake = Intake::new(self.nodes.remove_renamed(now));
+        intake.signals.extend(self.nodes.remove_replaced(now));
         intake.cursor = (!intake.signals.is_empty()).then(|| self.to_cursor());
         intake.signals.extend(self.nodes.samples(now));
         intake
@@ -201,7 +202,7 @@ impl State {
                 if let Some(list) = pulse.volumes.take().filter(|_| is_current) {
                     signals.extend(self.lists.use_once(&pulse.node, list, now));
                 }
-                self.nodes.observe(pulse, is_current, position.is_some(), &agents.expected, now);
+                self.nodes.observe(pulse, is_current, position, &agents.expected, now);
             } else if let Some(gap) = gap_of(&event) {
                 // A source reports a gap only once, so an old one may still apply.
                 signals.push(gap);

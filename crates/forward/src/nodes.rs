@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::NODE_AGENT_PART;
+use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent};
 use tidegate_event::{Resource, Sample, Signal, figure};
 
 use crate::reporter::MAX_PERIOD;
-use crate::wire::{MAX_NAME, Pulse};
+use crate::wire::{MAX_NAME, Pulse, UNKNOWN_POD};
 
 /// The number of nodes from which only listed ones are added.
 pub(crate) const MAX_NODES: usize = 1000;
@@ -52,6 +52,7 @@ pub struct NodeReport {
 pub(crate) struct Nodes(#[serde(serialize_with = "as_list")] BTreeMap<Resource, Node>);
 
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 struct Node {
     is_listed: bool,
     /// The arrival of the last current pulse, and the time until the node counts as silent, both in milliseconds.
@@ -67,6 +68,15 @@ struct Node {
     /// Outside of Kubernetes, a new machine may be unrelated to a dead one.
     #[serde(default)]
     is_in_kubernetes: bool,
+    /// The pod of its agent. The state of earlier versions lacks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pod: Option<String>,
+    /// The identity of its agent's log, and the position of the last pulse in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    position: Option<(u64, u64)>,
+    /// Whether another agent has a copy of that log, as on a cloned machine. The identity then proves nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_copy: bool,
     /// Whether it has taken the place of another machine. It does so only once.
     #[serde(default)]
     is_replacement: bool,
@@ -100,6 +110,23 @@ impl Nodes {
         }
         let close = |node| self.close_issues(format!("The configuration has removed the agent of {node}."), node);
         removed.into_iter().flat_map(close).collect()
+    }
+
+    /// Removes each silent node whose agent now reports it under another cluster. Returns the signals that close their issues.
+    pub(crate) fn remove_renamed(&mut self, now: DateTime<Utc>) -> Vec<Signal> {
+        let now = now.timestamp_millis();
+        let (silent, reporting): (Vec<_>, Vec<_>) = self.0.iter().partition(|(_, node)| node.is_silent(now));
+        let rename = |(old, node): (&Resource, &Node)| {
+            let (new, _) = reporting.iter().find(|(new, other)| other.continues(node) && new.node == old.node)?;
+            Some((old.clone(), format!("Its agent now reports it as {new}.")))
+        };
+        let renamed: Vec<_> = silent.into_iter().filter(|(_, node)| !node.is_listed).filter_map(rename).collect();
+        let mut signals = Vec::new();
+        for (old, why) in renamed {
+            self.0.remove(&old);
+            signals.extend(self.close_issues(why, old));
+        }
+        signals
     }
 
     /// Removes each silent machine whose place a new one has taken. Returns the signals that close their issues.
@@ -151,12 +178,12 @@ impl Nodes {
         [Signal::Retired { resource: resource.clone(), why }, Signal::Restored { resource }]
     }
 
-    /// Records a pulse. An old one only adds its node. `is_queued`: whether it has travelled with the log lines.
+    /// Records a pulse. An old one only adds its node. It has a `position` if it has travelled with the log lines.
     pub(crate) fn observe(
         &mut self,
         pulse: Pulse,
         is_current: bool,
-        is_queued: bool,
+        position: Option<(u64, u64)>,
         expected: &Expected,
         now: DateTime<Utc>,
     ) {
@@ -168,15 +195,30 @@ impl Nodes {
             tracing::warn!(node = %pulse.node, "too many nodes, or the name is too long; add this node to `nodes`");
             return;
         }
+        let has_copy = position.is_some_and(|position| self.mark_copies(&pulse.node, position));
         let node =
             self.0.entry(pulse.node).or_insert_with(|| Node { joined_at: now.timestamp_millis(), ..Node::default() });
-        node.is_in_kubernetes = pulse.is_in_kubernetes;
+        (node.is_in_kubernetes, node.pod) = (pulse.pod.is_some(), pulse.pod);
+        node.position = position.or(node.position);
+        node.has_copy |= has_copy;
         if is_current {
             let limit = pulse.period.min(MAX_PERIOD) * 3 + DELAY;
             node.pulse = Some((now.timestamp_millis(), u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)));
-            node.queued_pulse = node.queued_pulse.filter(|_| !is_queued).or(Some(now.timestamp_millis()));
+            node.queued_pulse = node.queued_pulse.filter(|_| position.is_none()).or(Some(now.timestamp_millis()));
             node.problem = pulse.problem.or_else(|| mismatch(pulse.interval, node.is_listed, expected.interval));
         }
+    }
+
+    /// Marks the entries of a node in other clusters that are further ahead in the same log. Returns whether there are any.
+    fn mark_copies(&mut self, resource: &Resource, (log, number): (u64, u64)) -> bool {
+        let mut has_copy = false;
+        for (other, node) in &mut self.0 {
+            let is_ahead = node.position.is_some_and(|position| position.0 == log && position.1 > number);
+            if is_ahead && other.node == resource.node && other != resource {
+                (node.has_copy, has_copy) = (true, true);
+            }
+        }
+        has_copy
     }
 
     pub(crate) fn reports(&self, now: DateTime<Utc>) -> Vec<NodeReport> {
@@ -194,6 +236,8 @@ impl Nodes {
         for (resource, node) in self.0.iter().filter(|(_, node)| node.replaced_since.is_none()) {
             let sample =
                 |name, value| Sample::new(name, resource.clone().with_part(NODE_AGENT_PART), value, "1", now).ok();
+            let pod = node.is_in_kubernetes.then(|| node.pod.as_deref().unwrap_or(UNKNOWN_POD).into());
+            signals.push(Sample::carrying(NodeAgent::METRIC, resource.clone(), NodeAgent { pod }, now).into());
             let reason = node.why_missing(now);
             let value = f64::from(u8::from(reason.is_some()));
             let labels = reason.map(|reason| [("reason", reason)].into_iter().collect());
@@ -207,6 +251,14 @@ impl Nodes {
 impl Node {
     fn is_silent(&self, now: i64) -> bool {
         self.pulse.is_none_or(|(at, limit)| now.abs_diff(at) > limit)
+    }
+
+    /// Returns whether the agent of `old` has sent a pulse for this node since its last one for `old`.
+    fn continues(&self, old: &Self) -> bool {
+        let is_later = |((log, number), (old_log, old_number))| log == old_log && number > old_number;
+        !old.has_copy
+            && self.position.zip(old.position).is_some_and(is_later)
+            && self.queued_pulse > old.pulse.map(|(at, _)| at)
     }
 
     fn can_replace(&self, old: &Self) -> bool {

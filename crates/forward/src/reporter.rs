@@ -9,7 +9,7 @@ use chrono::{DateTime, Utc};
 use futures::future::{self, join_all};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::error::describe;
-use tidegate_base::{Clock, SystemClock};
+use tidegate_base::{Clock, SystemClock, pod};
 use tidegate_event::internal::Audience;
 use tidegate_event::{Cursor, Event, Resource, Signal};
 use tidegate_sink::Sink;
@@ -112,8 +112,7 @@ impl NodeReporter {
                 pulse.problem = pulse.problem.take().or(problem);
                 pulse.volumes = pulse.volumes.take().or(volumes);
             } else {
-                let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
-                pulses.push(Pulse { node, at, period, interval, problem, is_in_kubernetes, volumes });
+                pulses.push(Pulse { node, at, period, interval, problem, pod: pod::own(), volumes });
             }
         }
         let live: Vec<_> = pulses.iter().cloned().filter_map(Pulse::into_signal).collect();

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde_json::json;
 use tidegate_base::{Clock as _, ManualClock, Secret};
-use tidegate_event::internal::is_only_for_detectors;
+use tidegate_event::internal::{NodeAgent, is_only_for_detectors};
 use tidegate_event::{Cursor, Event, LogRecord, Resource, Sample, Signal};
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
@@ -99,16 +99,13 @@ impl Central {
     }
 
     fn pulse(&self, name: &str, interval: Option<Duration>) -> Event {
-        let is_in_kubernetes = !name.starts_with("vm");
-        let pulse = Pulse {
-            node: node(name),
-            at: self.clock.now(),
-            period: 10 * SECOND,
-            interval,
-            problem: None,
-            is_in_kubernetes,
-            volumes: None,
-        };
+        self.pulse_of(node(name), interval)
+    }
+
+    fn pulse_of(&self, node: Resource, interval: Option<Duration>) -> Event {
+        let pod = node.node.as_ref().filter(|name| !name.starts_with("vm")).map(|name| format!("shop/agent-{name}"));
+        let pulse =
+            Pulse { node, at: self.clock.now(), period: 10 * SECOND, interval, problem: None, pod, volumes: None };
         events(pulse.into_signal().into_iter().collect()).remove(0)
     }
 }
@@ -439,4 +436,52 @@ async fn new_machine_replaces_one_that_has_fallen_silent() {
         assert_eq!(missing_after(agents(), nodes).await, missing, "{nodes:?}");
     }
     assert_eq!(missing_after(agents().with_nodes([node("old")]), &[("old", 0..5), ("new", 30..240)]).await, ["old"]);
+}
+
+/// Each agent reports the node `m` under a cluster during a range of minutes. An agent has a log, and a first position in it.
+/// Returns the clusters in which the node is silent after ten minutes.
+async fn silent_clusters(agents: Agents, reports: &[(&str, (u64, u64), std::ops::Range<u64>)]) -> Vec<String> {
+    let mut central = Central::start(agents.clone()).await;
+    for minute in 0..10 {
+        central.clock.advance(60 * SECOND);
+        for (number, (cluster, (log, first), minutes)) in (0..).zip(reports) {
+            if minutes.contains(&minute) {
+                let pulse = central.pulse_of(node("m").with_cluster(*cluster), Some(10 * SECOND));
+                central.send(*log, first + 10 * minute + number, vec![pulse]).await;
+            }
+        }
+        central.restart(agents.clone()).await;
+        central.missing().await;
+    }
+    let silent = central.agents.reports().into_iter().filter(|report| report.problem.is_some());
+    silent.map(|report| report.node.cluster.expect("a cluster").to_string()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn former_name_ends_only_if_the_same_agent_reports_another_cluster() {
+    let (agent, other, copy_ahead, copy_behind) = ((1, 500), (2, 900), (1, 900), (1, 0));
+    for (reports, silent) in [
+        (&[("orders", agent, 0..3), ("new", agent, 3..10)][..], &[][..]),
+        (&[("orders", agent, 0..5), ("new", agent, 3..10)], &[]),
+        (&[("orders", agent, 0..3), ("new", agent, 3..6)], &["new"]),
+        (&[("orders", agent, 0..3), ("new", agent, 0..3)], &["new", "orders"]),
+        (&[("orders", agent, 0..3), ("new", other, 3..10)], &["orders"]),
+        (&[("orders", agent, 0..5), ("new", copy_ahead, 3..10)], &["orders"]),
+        (&[("orders", agent, 0..5), ("new", copy_behind, 3..10)], &["orders"]),
+    ] {
+        assert_eq!(silent_clusters(agents(), reports).await, silent, "{reports:?}");
+    }
+    let renamed = [("orders", agent, 0..3), ("new", agent, 3..10)];
+    assert_eq!(silent_clusters(agents().with_nodes([node("m")]), &renamed).await, ["orders"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pod_of_each_agent_is_known_after_a_restart() {
+    let mut central = Central::start(agents()).await;
+    central.send(1, 0, vec![central.pulse("a", None), central.pulse("vm", None)]).await;
+    central.restart(agents()).await;
+    let tick = central.intakes.next().await.expect("endless").expect("an intake");
+    let pod = |event| if let Event::Metric(sample) = event { sample.payload::<NodeAgent>().cloned() } else { None };
+    let pods: Vec<_> = events(tick.signals).into_iter().filter_map(pod).map(|agent| agent.pod).collect();
+    assert_eq!(pods, [Some("shop/agent-a".into()), None]);
 }

@@ -18,6 +18,9 @@ pub(crate) const MAX_BYTES: usize = 8 * 1024 * 1024;
 /// The longest name of a cluster or node, in bytes.
 pub(crate) const MAX_NAME: usize = 255;
 
+/// The placeholder for the pod of an agent up to version 0.1.6, which does not send it.
+pub(crate) const UNKNOWN_POD: &str = "POD";
+
 const PULSE: &str = "tidegate.node.pulse";
 const GAP: &str = "tidegate.node.gap";
 /// The longest text in a label, in characters.
@@ -74,8 +77,8 @@ pub(crate) struct Pulse {
     pub(crate) interval: Option<Duration>,
     /// The error of a source that fails.
     pub(crate) problem: Option<String>,
-    /// Whether the agent runs in Kubernetes, which replaces machines.
-    pub(crate) is_in_kubernetes: bool,
+    /// The agent's pod, as `NAMESPACE/POD` or `POD`; `None` outside of Kubernetes.
+    pub(crate) pod: Option<String>,
     /// The last list of its host source. Only a live pulse has it.
     pub(crate) volumes: Option<VolumeList>,
 }
@@ -84,7 +87,7 @@ impl Pulse {
     pub(crate) fn into_signal(self) -> Option<Signal> {
         let interval = self.interval.map(|interval| ("interval_ms", interval.as_millis().to_string()));
         let problem = self.problem.map(|problem| ("problem", text::line(&problem, MAX_TEXT)));
-        let platform = self.is_in_kubernetes.then(|| ("runs_on", "kubernetes".to_owned()));
+        let platform = self.pod.into_iter().flat_map(|pod| [("runs_on", "kubernetes".to_owned()), ("pod", pod)]);
         let volumes = self.volumes.and_then(|list| Some(("volumes", serde_json::to_string(&list).ok()?)));
         let sample = Sample::new(PULSE, self.node, self.period.as_secs_f64(), "s", self.at).ok()?;
         Some(sample.with_labels(interval.into_iter().chain(problem).chain(platform).chain(volumes).collect()).into())
@@ -93,13 +96,15 @@ impl Pulse {
     pub(crate) fn of(event: &Event) -> Option<Self> {
         let sample = named(event, PULSE)?;
         let interval = sample.labels.value("interval_ms").and_then(|interval| interval.parse().ok());
+        let is_in_kubernetes = sample.labels.value("runs_on").is_some_and(|platform| &**platform == "kubernetes");
         Some(Self {
             node: sample.resource.clone(),
             at: sample.at,
             period: Duration::try_from_secs_f64(sample.value()).unwrap_or_default(),
             interval: interval.map(Duration::from_millis),
             problem: sample.labels.value("problem").map(|problem| text::line(problem, MAX_TEXT)),
-            is_in_kubernetes: sample.labels.value("runs_on").is_some_and(|platform| &**platform == "kubernetes"),
+            pod: is_in_kubernetes
+                .then(|| text::line(sample.labels.value("pod").map_or(UNKNOWN_POD, |pod| pod), MAX_TEXT)),
             volumes: sample.labels.value("volumes").and_then(|list| serde_json::from_str(list).ok()),
         })
     }

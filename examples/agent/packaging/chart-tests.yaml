@@ -69,6 +69,19 @@ two replicas keep their variables and anti-affinity:
               topologySpreadConstraints: [{ maxSkew: 1 }]
               containers: [{ env: [{ name: HTTPS_PROXY }, { name: POD }], readinessProbe: { periodSeconds: 3 } }]
 
+each agent gets its pod and namespace:
+  values: { nodeAgents: { enabled: true, nodeSelector: { pool: db } } }
+  expect:
+    StatefulSet: &pod
+      - spec:
+          template:
+            spec:
+              containers:
+                - env:
+                    - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+                    - { name: TIDEGATE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+    DaemonSet: *pod
+
 defaults can be removed:
   values: { replicas: 2, affinity: { podAntiAffinity: {} }, podSecurityContext: { runAsUser: null, fsGroup: null } }
   expect:

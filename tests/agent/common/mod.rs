@@ -58,7 +58,7 @@ fn command(program: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(args).env_remove("TIDEGATE_LOG").env_remove("TIDEGATE_LOG_FORMAT");
     // With these, the commands in messages have `sudo`.
-    command.env_remove("SUDO_USER").env_remove("INVOCATION_ID");
+    command.env_remove("SUDO_USER").env_remove("INVOCATION_ID").env_remove("KUBERNETES_SERVICE_HOST");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }

@@ -32,7 +32,7 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
         return Err(Failure::Usage(message));
     }
     let starter = Starter::of_process();
-    program::set_invocation(invocation_for_agent(args.file(), starter));
+    program::set_invocation(invocation_for_agent(args.file(), starter, tidegate::base::pod::own()));
     let switch_user = |dir: Option<&Path>| switch_user(dir, starter, screen).map_err(|error| Failure::failed(&error));
     let configuration = if let Some(path) = args.file() {
         let config = Config::read(path).map_err(Failure::Config)?;

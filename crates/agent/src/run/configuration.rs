@@ -353,5 +353,5 @@ fn installed_manual() -> Option<std::path::PathBuf> {
 
 /// Returns the location of the guide for a configuration without a URL.
 fn default_guide() -> Guide {
-    Guide::command(&format!("{PROGRAM} guide"))
+    Guide::command(&program::command("guide"))
 }

@@ -53,7 +53,8 @@ impl Responder {
 /// If there is no response.
 pub(crate) async fn send(dir: &Path, request: &Request) -> Result<Response, String> {
     match timeout(TIMEOUT, exchange(dir, request)).await {
-        Ok(response) => response.map_err(|error| error.to_string()),
+        Ok(Ok(response)) => Ok(response.map(shard::with_command_for_active).map_err(shard::with_command_for_active)),
+        Ok(Err(error)) => Err(error.to_string()),
         Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
     }
 }

@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 pub(crate) use self::member::Member;
 pub(crate) use self::outage::{Recipients, unfinished_outage};
 pub(crate) use self::requests::{
-    IS_STANDBY, agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe,
+    IS_STANDBY, agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe, with_command_for_active,
 };
 pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::HeldLease;

@@ -117,6 +117,15 @@ impl Scope {
         self.parts.values().any(|part| part.role != Role::Other)
     }
 
+    /// Returns whether the other machines have a log for each running node. A log with a fault counts, because that is reported.
+    pub(super) fn has_enough_logs_without(&self, machine: &Resource, need: Need) -> bool {
+        let is_log = |supply: &&Supply| !supply.is_absent() && supply.shortage() != Some(Shortage::NotApplicable);
+        let others = self.parts.iter().filter(|(resource, _)| *resource != machine);
+        let logs = others.filter_map(|(_, part)| part.supply(need)).filter(is_log).count();
+        let running = self.parts.values().filter(|part| !matches!(part.role, Role::Other | Role::Down)).count();
+        self.has_nodes() && logs >= running
+    }
+
     /// Ends the volumes, logs and machines that their sources no longer report.
     pub(super) fn expire(&mut self, now: i64) {
         if !self.is_past_startup && now > FORGET_AFTER {

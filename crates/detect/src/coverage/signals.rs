@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{
-    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, NAMED_VOLUME, Need, SUPPLY, Shortage, Supply, system,
+    Kind, LOGS_PART, LOGS_READABLE, Lack, METRICS_PART, Machine, NAMED_VOLUME, Need, NodeAgent, SUPPLY, Shortage,
+    Supply, system,
 };
 use tidegate_event::{
     ClusterViews, Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind,
@@ -193,7 +194,11 @@ impl CoverageTracker {
     }
 
     /// Processes a supply that a source has sent.
-    fn report(&mut self, resource: &Resource, need: Need, supply: Supply) {
+    fn report(&mut self, resource: &Resource, need: Need, mut supply: Supply) {
+        if supply.is_absent() && self.scope(resource).is_some_and(|scope| scope.has_enough_logs_without(resource, need))
+        {
+            supply = Shortage::NotApplicable.because("no database container runs on this machine", "");
+        }
         match need {
             Need::Request(request) => self.update_input(Input::Request(request.path()), resource, &supply),
             Need::Checkpoint => self.update_input(Input::Checkpoint, resource, &supply),
@@ -369,6 +374,7 @@ fn is_measurement(sample: &Sample) -> bool {
             | "system.filesystem.missing_reason"
             | "system.filesystem.listed"
             | NAMED_VOLUME
+            | NodeAgent::METRIC
             | "up"
             | TARGET_FAILING
             | TARGET_FAILING_REASON

@@ -330,3 +330,24 @@ fn log_that_ended_before_the_first_start_opens_an_issue() {
     assert!(issue.remedy.contains("`path`"), "{issue:?}");
     assert_eq!(run.play(900, &report(Shortage::Partial.because("it is quiet", ""))), None);
 }
+
+#[test]
+fn machine_without_a_container_log_counts_only_if_the_cluster_has_too_few_logs() {
+    let absent = |name| Supply::absent("no log", "check").report(LOG, &node(name), DateTime::UNIX_EPOCH).unwrap();
+    let nodes = |is_second_up| gossip(&[("a:1", true), ("b:1", is_second_up)]);
+    let mut run = Run::new();
+    assert_eq!(run.play(400, &[nodes(true), has("m1", LOG), has("m2", LOG), absent("m3")]), None);
+    assert_eq!(run.play(400, &[nodes(true), absent("m1"), has("m2", LOG), has("m3", LOG)]), None, "a pod has moved");
+    assert_eq!(run.result("storage-errors"), "watched");
+    assert_eq!(run.tracker.missing_data(), []);
+    assert_eq!(run.play(400, &[nodes(false), absent("m1"), has("m2", LOG), absent("m3")]), None, "a pod has stopped");
+    let too_few = [nodes(true), absent("m1"), has("m2", LOG), absent("m3")];
+    assert!(run.play(400, &too_few).unwrap().cause.contains("No log"));
+    assert_eq!(run.play(30, &[nodes(true), has("m1", LOG), has("m2", LOG), absent("m3")]), None);
+    let unreadable = [nodes(true), has("m1", LOG), has("m2", LOG), lacks("m3", LOG, Shortage::Missing)];
+    assert!(run.play(400, &unreadable).is_some());
+
+    let mut without_nodes = Run::new();
+    without_nodes.play(10, &[has("m1", LOG)]);
+    assert!(without_nodes.play(400, &[absent("m1")]).is_some());
+}

@@ -5,10 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::internal::{Kind, Pod, nodes};
-use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
+use tidegate_event::internal::{Kind, NodeAgent};
+use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Resource, Sample};
 
 use super::payloads::Deployment;
+use super::pods;
+use crate::invocation::Invocation;
 use crate::remedy::{shell_word, with_period};
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
@@ -19,11 +21,17 @@ pub(crate) const START: &str = "`sudo systemctl start kurrentdb || sudo systemct
 pub(crate) const RECOVERY: &str = "\"Recover a cluster\" (`tidegate guide recover-a-cluster`)";
 /// The part of [`ERRORS`] that prints the log. It has no closing backtick.
 const LOG: &str = "`sudo journalctl -u kurrentdb -u eventstore -n 5000";
-const CURL: &str = "`curl -u admin";
+pub(super) const CURL: &str = "`curl -u admin";
 
-/// The platforms, by cluster.
+/// The ways in which the clusters and the agents run.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Platforms(BTreeMap<Option<Name>, Platform>);
+pub(crate) struct Platforms {
+    clusters: BTreeMap<Option<Name>, Platform>,
+    /// By node.
+    node_agents: BTreeMap<Resource, NodeAgent>,
+    /// The form of the commands that reach this agent.
+    pub(crate) invocation: Invocation,
+}
 
 #[derive(Debug, Clone, Default)]
 struct Platform {
@@ -36,35 +44,59 @@ impl Platforms {
     #[inline]
     pub(crate) fn observe(&mut self, sample: &Sample) {
         if let Some(deployment) = sample.payload() {
-            self.0.entry(sample.resource.cluster.clone()).or_default().deployment.clone_from(deployment);
+            self.clusters.entry(sample.resource.cluster.clone()).or_default().deployment.clone_from(deployment);
+        } else if let Some(agent) = sample.payload::<NodeAgent>() {
+            self.node_agents.insert(sample.resource.clone(), agent.clone());
         }
     }
 
-    pub(crate) fn remove(&mut self, cluster: &tidegate_event::Resource) {
-        self.0.remove(&cluster.cluster);
+    pub(crate) fn remove(&mut self, cluster: &Resource) {
+        self.clusters.remove(&cluster.cluster);
+        self.remove_node_agents(cluster);
+    }
+
+    pub(crate) fn remove_node_agents(&mut self, removed: &Resource) {
+        self.node_agents.retain(|node, _| !removed.covers(node));
+    }
+
+    /// Returns the pod of the agent that measures the machine of a resource: its node agent, or else this one.
+    pub(crate) fn measuring_pod(&self, resource: &Resource) -> Option<&Name> {
+        self.node_agents.get(&resource.without_part()).map_or(self.invocation.pod(), |agent| agent.pod.as_ref())
     }
 
     pub(crate) fn observe_gossip(&mut self, views: &ClusterViews) {
         let members = views.nodes.iter().flat_map(|node| &node.view).flat_map(|view| &view.members);
         let mut services = members.filter_map(|member| service(member.detail(Detail::VERSION)?));
         if let Some(first) = services.next() {
-            self.0.entry(views.resource.cluster.clone()).or_default().service =
+            self.clusters.entry(views.resource.cluster.clone()).or_default().service =
                 services.all(|other| other == first).then_some(first);
         }
     }
 
     /// Returns the remedy of an issue with the commands of its cluster; `None` if it stays as it is.
     pub(crate) fn adapt(&self, issue: &IssueKey, remedy: &str) -> Option<Name> {
-        let platform = self.0.get(&issue.resource().cluster).filter(|_| Kind::of(issue).is_some())?;
+        let platform = self.clusters.get(&issue.resource().cluster).filter(|_| Kind::of(issue).is_some())?;
         let mut text = remedy.to_owned();
         for (general, own) in [LOG, STATUS, START].into_iter().zip(platform.commands(issue).into_iter().flatten()) {
             // An issue that an earlier version has opened has the command without `sudo`.
             text = text.replace(general, &own).replace(&general.replace("sudo ", ""), &own);
         }
+        let (is_in_kubernetes, is_agent_in_pod) =
+            (platform.deployment.runs_on == "kubernetes", self.invocation.pod().is_some());
+        if is_in_kubernetes {
+            text = pods::with_volume_commands(issue, text);
+        }
+        if is_in_kubernetes && is_agent_in_pod && text.contains(CURL) {
+            text = pods::with_local_curl(&text);
+        }
         if let Some(file) = platform.deployment.ca_file.as_deref().filter(|_| text.contains(CURL)) {
-            // Often only root and the agent can read the file.
-            let curl = format!("`sudo curl --cacert {} -u admin", shell_word(file));
-            text = format!("{} Run curl on the agent's machine.", with_period(&text.replace(CURL, &curl)));
+            let (curl, note) = if is_agent_in_pod {
+                ("`curl --cacert ca.crt".to_owned(), "ca.crt is the cluster's CA certificate.")
+            } else {
+                // Often only root and the agent can read the file.
+                (format!("`sudo curl --cacert {}", shell_word(file)), "Run curl on the agent's machine.")
+            };
+            text = format!("{} {note}", with_period(&text.replace(CURL, &format!("{curl} -u admin"))));
         }
         if platform.deployment.uses_token {
             text = text.replace(" -u admin -f", " --oauth2-bearer \"$ADMIN_TOKEN\" -f");
@@ -76,25 +108,12 @@ impl Platforms {
 impl Platform {
     /// Returns the commands that print the log, show the status, and start the node of an issue.
     fn commands(&self, issue: &IssueKey) -> Option<[String; 3]> {
-        let node = match nodes(issue) {
-            [node] => Some(&**node),
-            _ => None,
-        };
         Some(match self.deployment.runs_on {
             // The name of a container rarely follows from its address.
             "docker" => {
                 ["`docker logs -n 5000 CONTAINER 2>&1", "`docker ps -a`", "`docker start CONTAINER`"].map(str::to_owned)
             }
-            "kubernetes" => {
-                let pod = node.and_then(Pod::of).map_or_else(|| "POD".to_owned(), kubectl_arguments);
-                // The error is in the log of the former container.
-                let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
-                [
-                    format!("`kubectl logs {pod}{previous} --tail 5000"),
-                    format!("`kubectl describe pod {pod}`"),
-                    format!("Kubernetes does so; follow it with `kubectl get pod {pod} --watch`"),
-                ]
-            }
+            "kubernetes" => pods::commands(issue),
             _ => {
                 let service = self.service?;
                 [
@@ -105,11 +124,6 @@ impl Platform {
             }
         })
     }
-}
-
-fn kubectl_arguments(pod: Pod<'_>) -> String {
-    let namespace = pod.namespace.map(|namespace| format!(" -n {}", shell_word(namespace)));
-    shell_word(pod.name) + &namespace.unwrap_or_default()
 }
 
 fn service(version: &str) -> Option<&'static str> {

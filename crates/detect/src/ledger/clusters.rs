@@ -60,7 +60,7 @@ impl Ledger {
     /// Sets the form of the `tidegate` commands in remedies.
     #[doc(hidden)]
     pub fn set_invocation(&mut self, invocation: Invocation) {
-        self.composer.invocation = invocation;
+        self.composer.platforms.invocation = invocation;
     }
 
     /// Completes the remedy of a pending issue of this kind, as for an open one.

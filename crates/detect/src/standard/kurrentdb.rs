@@ -469,8 +469,9 @@ impl Wording for Seconds {
 
 fn start_node_agent(target: &Target<'_>) -> String {
     format!(
-        "Check that the node agent runs on {}, and can reach the central one. If the machine no longer exists, add it to \
-         `removed` of the source `agents`.",
-        target.node()
+        "Check that the node agent runs on {}, and can reach the central one. If the machine no longer exists, add \
+         \"{}\" to `removed` of the source `agents`.",
+        target.node(),
+        target.entry()
     )
 }

@@ -31,7 +31,8 @@ use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
 use tidegate_event::internal::{
-    Audience, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved, with_saved,
+    Audience, NodeAgent, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved,
+    with_saved,
 };
 use tidegate_event::{
     ClusterChange, ControlPlaneEvent, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource,
@@ -265,7 +266,9 @@ impl Issues {
         match signal {
             Signal::Event(Event::Metric(sample))
                 if matches!(sample.audience, Audience::Sinks | Audience::Coverage) || *sample.name == *SUPPLY => {}
-            Signal::Event(Event::Metric(sample)) if sample.payload::<Deployment>().is_some() => {
+            Signal::Event(Event::Metric(sample))
+                if sample.payload::<Deployment>().is_some() || sample.payload::<NodeAgent>().is_some() =>
+            {
                 self.ledger.observe(sample);
             }
             Signal::Event(Event::Metric(sample)) => {

@@ -314,6 +314,7 @@ impl KurrentDbBuilder {
             include: self.include,
             exclude: self.exclude,
             has_original_names: self.has_original_names,
+            platform: self.platform,
             reads_parked: self.reads_parked,
             physical_cores: self.physical_cores,
             physical_memory: self.physical_memory,

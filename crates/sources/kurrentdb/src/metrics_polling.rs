@@ -21,6 +21,7 @@ use crate::list::{self, List, Origin};
 use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape, is_of_leader};
 use crate::node::Node;
 use crate::node_client::{Endpoint, INFO, NodeClient};
+use crate::platform::Platform;
 use crate::projections::{Leader, Projections, REASON_LIMIT};
 use crate::replica_memory::Members;
 use crate::subscriptions::{ParkedReasons, Subscriptions};
@@ -68,6 +69,7 @@ pub(crate) struct MetricsSettings {
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
     pub(crate) has_original_names: bool,
+    pub(crate) platform: Platform,
     pub(crate) reads_parked: bool,
     /// Whether the second request, which rates need, comes at its earliest time.
     pub(crate) is_short_run: bool,
@@ -89,7 +91,7 @@ impl MetricsSettings {
             .with_standard(!self.measured_elsewhere.contains(&node.name))
             .with_include(self.include.iter().cloned())
             .with_exclude(self.exclude.iter().cloned());
-        Reader::new(ReaderOptions { has_original_names: self.has_original_names, ..options })
+        Reader::new(ReaderOptions { has_original_names: self.has_original_names, platform: self.platform, ..options })
     }
 }
 

@@ -173,7 +173,7 @@ nodeAgents:
   volumes: [/var/log]
   # Machines that must report. List only machines with fixed names.
   expected: []
-  # Machines that you have removed without a replacement.
+  # Machines that you have removed without a replacement, as MACHINE, or as CLUSTER/MACHINE for a former cluster name.
   removed: []
   # The same keys as the top-level serviceAccount.
   serviceAccount: {}

@@ -152,6 +152,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: TIDEGATE_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             - name: TIDEGATE_ADVERTISE
               value: http://$(POD).tidegate-agents:2115
           # /health/ready fails on the active agent while the database does, but that agent still sends new alerts.

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate::config::SharedState;
+use tidegate::detect::internal::{Invocation, shell_word};
+use tidegate::event::internal::Pod;
 use tidegate::postgres::ShardStatus;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{AgentRole, AgentStatus, Peers};
@@ -14,13 +16,17 @@ use tidegate::status::{AgentRole, AgentStatus, Peers};
 use super::member::identity;
 use super::{Member, roster};
 use crate::failure::{Failure, chain};
-use crate::program::command;
+use crate::program::{self, command};
 use crate::run::control::Response;
 use crate::run::requests::{Request, Tools};
 use crate::state_files::DATABASE;
 
 /// The start of a standby's refusal. Agents of earlier versions send the same words.
 pub(crate) const IS_STANDBY: &str = "this agent is a standby";
+/// The start of a standby's response to `status`.
+const LISTS_NO_ISSUES: &str = "This agent is a standby and lists no issues";
+/// The advice in both, before the address.
+const ON_ACTIVE: &str = "run the command on the active agent, ";
 /// The time limit for the response of a peer to a probe.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -58,17 +64,37 @@ fn describe(agent: &AgentStatus) -> String {
 /// Answers a request to a standby, which has no access to the issues.
 pub(crate) fn answer_on_standby(member: &Member, request: &Request) -> Response {
     let advice = match member.active_address() {
-        Some(address) => format!("run the command on the active agent, {}", escape(&address)),
+        Some(address) => format!("{ON_ACTIVE}{}", escape(&address)),
         None if member.peers.role() == AgentRole::Standby => "no agent is active at the moment".to_owned(),
         None => "it is taking over, so try again".to_owned(),
     };
     match request {
         Request::StatusWith(request) if request.json => Ok(format!("{}\n", json!({ "shard": agents_json(member) }))),
         Request::Status | Request::StatusWith(_) => {
-            Ok(format!("This agent is a standby and lists no issues; {advice}.\n{}", describe_agents(member)))
+            Ok(format!("{LISTS_NO_ISSUES}; {advice}.\n{}", describe_agents(member)))
         }
         _ => Err(format!("{IS_STANDBY}; {advice}")),
     }
+}
+
+/// Replaces the address in a standby's response by the command of this process for the active pod. Only this process knows it.
+pub(crate) fn with_command_for_active(response: String) -> String {
+    let arguments = std::env::args_os().skip(1).map(|argument| shell_word(&argument.to_string_lossy()));
+    command_for_active(&response, program::invocation(), arguments).unwrap_or(response)
+}
+
+fn command_for_active(response: &str, own: Invocation, arguments: impl Iterator<Item = String>) -> Option<String> {
+    if !response.starts_with(IS_STANDBY) && !response.starts_with(LISTS_NO_ISSUES) {
+        return None;
+    }
+    let (before, rest) = response.split_once(ON_ACTIVE)?;
+    let address = rest.lines().next()?.trim_end_matches('.');
+    let active = Pod::of(address.split_once("://")?.1.split('/').next()?)?;
+    // A short host name resolves only in its own namespace.
+    let namespace = active.namespace.or(Pod::named(own.pod()?).namespace);
+    let pod = namespace.map_or_else(|| active.name.to_owned(), |namespace| format!("{namespace}/{}", active.name));
+    let command = own.with_pod(Some(pod.into())).command(&arguments.collect::<Vec<_>>().join(" "));
+    Some(format!("{before}run the command on the active agent: `{command}`{}", rest.strip_prefix(address)?))
 }
 
 /// Answers a request to a stopped agent from the shared state, if all agents have stopped cleanly.
@@ -150,4 +176,28 @@ async fn probe_database(settings: &SharedState, screen: &Screen) -> Result<(Shar
     let status = database.shard(settings.shard()).status().await.map_err(|error| Failure::failed(&error))?;
     roster::check_phase(&status).map_err(|error| Failure::failed(&error))?;
     Ok((status, peers))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusal_in_a_pod_has_the_command_for_the_active_pod() {
+        let convert = |pod: Option<&str>, response: &str| {
+            command_for_active(
+                response,
+                Invocation::default().with_pod(pod.map(Into::into)),
+                ["ack 1".to_owned()].into_iter(),
+            )
+        };
+        let advice = "run the command on the active agent: `kubectl exec a-1 -n shop -- tidegate ack 1`";
+        for (start, end) in [(IS_STANDBY, ""), (LISTS_NO_ISSUES, ".\nAgents")] {
+            let response = |host| format!("{start}; {ON_ACTIVE}http://{host}:2115{end}");
+            assert_eq!(convert(Some("shop/a-0"), &response("a-1.agents")), Some(format!("{start}; {advice}{end}")));
+            assert_eq!(convert(Some("shop/a-0"), &response("10.0.0.1")), None);
+            assert_eq!(convert(None, &response("a-1.agents")), None);
+        }
+        assert_eq!(convert(Some("a-0"), &format!("An alert: {ON_ACTIVE}http://a-1:2115")), None);
+    }
 }

@@ -271,8 +271,8 @@ fn state_size_is_compared_with_the_limit_of_the_server() {
 #[test]
 fn remedy_for_a_silent_node_agent_explains_how_to_remove_it() {
     for (reason, expected) in [
-        ("reason=the agent has sent no current data since noon", "add it to `removed`"),
-        ("reason=the agent has never sent current data", "add it to `removed`"),
+        ("reason=the agent has sent no current data since noon", "add \"orders/a\" to `removed`"),
+        ("reason=the agent has never sent current data", "add \"orders/a\" to `removed`"),
         ("reason=HTTP 401", "tidegate check --probe"),
     ] {
         let mut detector = build(Threshold::not_measured());

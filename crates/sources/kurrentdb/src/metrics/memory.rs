@@ -45,7 +45,8 @@ impl MemoryValues {
         container: &mut ContainerDetector,
         replica: &mut ReplicaScale,
     ) {
-        let configured = output.options.physical_memory.map(|bytes| replica.memory(bytes as f64, self.total, version));
+        let options = output.options;
+        let configured = options.physical_memory.map(|bytes| replica.memory(bytes as f64, self.total, version));
         let is_reliable = version.map_or(self.is_legacy, Version::reports_total_memory);
         let total = configured.or(self.total.filter(|_| is_reliable));
         let process = total
@@ -77,7 +78,7 @@ impl MemoryValues {
                 Figure::MemoryTotal,
                 "the server reports only the memory limit of its garbage collector, from 25.1 on three fifths of the \
                  machine's memory",
-                "set physical_memory, or run an agent with a host source on the node",
+                &options.or_host_source("set physical_memory", " to the memory limit of a pod"),
             ),
         }
         match self.free {
@@ -89,7 +90,7 @@ impl MemoryValues {
             Some(_) if version.is_some_and(Version::reports_unused_memory) => output.add_missing(
                 Figure::Memory,
                 "version 24.6 counts caches as used memory",
-                "upgrade to 24.10, or run an agent with a host source on the node",
+                &options.or_host_source("upgrade to 24.10", ""),
             ),
             Some(free) => {
                 if let Some(total) = total {

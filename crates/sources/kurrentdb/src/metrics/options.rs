@@ -1,5 +1,7 @@
 use tidegate_event::Resource;
 
+use crate::platform::Platform;
+
 /// The settings of a [`Reader`](super::Reader).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReaderOptions {
@@ -8,6 +10,7 @@ pub struct ReaderOptions {
     pub(crate) physical_memory: Option<u64>,
     pub(crate) is_standard: bool,
     pub(crate) has_original_names: bool,
+    pub(crate) platform: Platform,
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
     pub(crate) most_samples: usize,
@@ -25,6 +28,7 @@ impl ReaderOptions {
             physical_memory: None,
             is_standard: true,
             has_original_names: false,
+            platform: Platform::default(),
             include: Vec::new(),
             exclude: Vec::new(),
             most_samples: MOST_SAMPLES,
@@ -70,5 +74,33 @@ impl ReaderOptions {
     pub fn with_most_samples(mut self, most: usize) -> Self {
         self.most_samples = most;
         self
+    }
+
+    /// Adds the alternative of a host source to a fix. In Kubernetes, that source measures a machine and not a node.
+    pub(super) fn or_host_source(&self, fix: &str, for_pod: &str) -> String {
+        match self.platform {
+            Platform::Kubernetes => format!("{fix}{for_pod}"),
+            Platform::Systemd | Platform::Docker => format!("{fix}, or run an agent with a host source on the node"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::Reader;
+
+    #[test]
+    fn no_host_source_is_advised_for_a_pod() {
+        let body = "eventstore_sys_mem_bytes{kind=\"free\"} 1\n# EOF\n";
+        for (platform, advised) in [(Platform::Kubernetes, 0), (Platform::Docker, 2)] {
+            let mut reader = Reader::new(ReaderOptions { platform, ..ReaderOptions::new(Resource::new()) });
+            let scrape = reader
+                .read(body.as_bytes(), "application/openmetrics-text", chrono::DateTime::UNIX_EPOCH)
+                .expect("metrics");
+            let fixes: Vec<_> = scrape.missing.iter().filter(|one| one.why.contains("set physical_")).collect();
+            assert_eq!(fixes.len(), 2);
+            assert_eq!(fixes.iter().filter(|one| one.why.contains("host source")).count(), advised);
+        }
     }
 }

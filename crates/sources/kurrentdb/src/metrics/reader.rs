@@ -62,7 +62,7 @@ impl Reader {
     /// Returns the standard figures that will be missing in every response, to validate a configuration.
     pub fn missing_figures(&self) -> Vec<MissingFigure> {
         let is_missing = self.options.is_standard && self.options.physical_cores.is_none();
-        is_missing.then(missing_cores).into_iter().collect()
+        is_missing.then(|| missing_cores(&self.options)).into_iter().collect()
     }
 
     /// Returns whether the filter includes the metric `name`.

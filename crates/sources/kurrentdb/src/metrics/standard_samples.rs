@@ -122,7 +122,7 @@ impl MachineValues {
         let mut output = StandardSamples { options, at, samples: Vec::new(), missing: Vec::new(), figures };
         match options.physical_cores {
             Some(cores) => output.add(system::CORES, None, f64::from(cores), "1"),
-            None => output.missing.push(missing_cores()),
+            None => output.missing.push(missing_cores(options)),
         }
         self.add_load(&mut output);
         self.memory.add_to(&mut output, version, &mut history.container, &mut history.replica);
@@ -205,10 +205,10 @@ impl StandardSamples<'_> {
     }
 }
 
-pub(crate) fn missing_cores() -> MissingFigure {
+pub(crate) fn missing_cores(options: &ReaderOptions) -> MissingFigure {
     MissingFigure::new(
         Figure::Cores,
         "KurrentDB does not report the number of cores",
-        "set physical_cores, or run an agent with a host source on the node",
+        &options.or_host_source("set physical_cores", " to the cores of a pod's machine"),
     )
 }

@@ -39,6 +39,10 @@ impl Follower {
     pub(crate) fn inspection(&self) -> Inspection {
         let mut inspection = Inspection::default();
         match self.supply(LogLevel::Fatal, self.logs().len()).lack() {
+            Some(lack) if lack.is_absent => inspection.warnings.push(format!(
+                "{}. That is normal on a machine without a database container; otherwise check `path` of the source",
+                lack.reason
+            )),
             Some(lack) if lack.shortage == Shortage::Missing => {
                 inspection.failures.push(format!("{}; {}", lack.reason, lack.fix));
             }
@@ -74,6 +78,13 @@ impl Follower {
         }
         if self.is_reading() {
             return Supply::Available;
+        }
+        if self.settings.has_container_logs && self.has_no_log() {
+            let reason = format!("no container log matches {}", self.settings.path.display());
+            return Supply::absent(
+                &reason,
+                "check `path` of the source, and that an agent runs on the machine of each node",
+            );
         }
         let reason = self.reported.last_problem.as_deref().unwrap_or("the log cannot be read");
         Shortage::Missing.because(reason, fix)
@@ -128,6 +139,13 @@ impl Follower {
             file.pod.is_some() && self.latest_files().any(|other| other.pod == file.pod && other.recognition.is_known())
         };
         self.latest_files().find(|file| file.recognition.is_unknown() && !is_sidecar(file))
+    }
+
+    /// Returns whether the last search has found neither a file nor an error.
+    fn has_no_log(&self) -> bool {
+        self.reported.search
+            && self.reported.unopened.is_empty()
+            && self.files.iter().all(|file| file.gone_since.is_some())
     }
 
     /// Returns whether the latest file of each log can be read.

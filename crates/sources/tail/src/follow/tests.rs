@@ -357,3 +357,21 @@ fn log_is_missing_while_its_newest_file_cannot_be_opened() {
         }
     }
 }
+
+#[test]
+fn only_a_missing_container_log_is_absent() {
+    for has_container_logs in [true, false] {
+        let mut fixture = Fixture::new();
+        let tail = Tail::builder().with_path(fixture.path("*.log")).with_container_logs(has_container_logs).build();
+        fixture.follower = Follower::new(tail.expect("valid settings").settings(), None);
+        append(&fixture.path("db.log"), "");
+        assert!(!fixture.is_log_missing());
+        fs::remove_file(fixture.path("db.log")).expect("removed");
+        assert!(fixture.is_log_missing());
+        let Signal::Event(Event::Metric(sample)) = fixture.follower.supplies(DateTime::UNIX_EPOCH).remove(0) else {
+            panic!("no sample")
+        };
+        assert_eq!(Supply::read(&sample).expect("a supply").1.is_absent(), has_container_logs);
+        assert_eq!(fixture.follower.inspection().failures.is_empty(), has_container_logs);
+    }
+}

@@ -16,6 +16,8 @@ kurrentdb:
   config: |
     discover = true
     expected_nodes = 3
+    # To monitor the memory, enter spec.resources.limits.memory of the cluster with its unit: GiB for Gi. A wrong number pages.
+    # physical_memory = "LIMIT"
 nodeAgents:
   enabled: true
   # Add this label to the machines that run KurrentDB, or use the label of their node pool.

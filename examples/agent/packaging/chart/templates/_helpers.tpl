@@ -111,3 +111,14 @@ enableServiceLinks: false
   "priorityClassName" (.values.priorityClassName | default .root.Values.priorityClassName)
   "serviceAccountName" (include "tidegate.createdAccount" . | default (.values.serviceAccount).name)) }}
 {{- end }}
+
+{{/* Renders a list of variables, and then those with which the agent names its pod in commands. */}}
+{{- define "tidegate.env" -}}
+{{- $env := . | default list }}
+{{- range $name, $field := dict "POD" "metadata.name" "TIDEGATE_NAMESPACE" "metadata.namespace" }}
+{{- $isSet := false }}
+{{- range $env }}{{ if eq .name $name }}{{ $isSet = true }}{{ end }}{{ end }}
+{{- if not $isSet }}{{ $env = append $env (dict "name" $name "valueFrom" (dict "fieldRef" (dict "fieldPath" $field))) }}{{ end }}
+{{- end }}
+{{- toYaml $env }}
+{{- end }}

@@ -46,15 +46,8 @@ spec:
         {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 10001 "fsGroup" 10001) | toYaml | nindent 8 }}
       containers:
         - {{ include "tidegate.container" $workload | indent 10 | trim }}
-          {{- if or $shared $env }}
-          env:
-            {{- with $env }}{{ toYaml . | nindent 12 }}{{ end }}
-          {{- end }}
+          env: {{- include "tidegate.env" $env | nindent 12 }}
           {{- if $shared }}
-            - name: POD
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
             - name: TIDEGATE_ADVERTISE
               value: http://$(POD).{{ include "tidegate.headless" . }}:2115
           # /health/ready fails on the active agent while the database does, but that agent still sends new alerts.

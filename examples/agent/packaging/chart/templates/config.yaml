@@ -59,7 +59,7 @@ data:
     kurrentdb_logs = {{ not (empty .Values.nodeAgents.logs) }}
     {{- range $key, $machines := dict "nodes" .Values.nodeAgents.expected "removed" .Values.nodeAgents.removed }}
     {{- if $machines }}
-    {{ $key }} = [{{ range $machines }}{{ print $.Values.kurrentdb.cluster "/" . | toJson }},{{ end }}]
+    {{ $key }} = [{{ range $machines }}{{ contains "/" . | ternary . (print $.Values.kurrentdb.cluster "/" .) | toJson }},{{ end }}]
     {{- end }}
     {{- end }}
     {{- end }}

@@ -72,8 +72,7 @@ spec:
       securityContext: {{- .podSecurityContext | default (dict "runAsUser" 0) | toYaml | nindent 8 }}
       containers:
         - {{ include "tidegate.container" $workload | indent 10 | trim }}
-          env:
-            {{- with .env }}{{ toYaml . | nindent 12 }}{{ end }}
+          env: {{- include "tidegate.env" .env | nindent 12 }}
             - name: MACHINE
               valueFrom:
                 fieldRef:
