@@ -12,6 +12,8 @@ services:
       KURRENTDB_ADVERTISE_HOST_TO_CLIENT_AS: kurrentdb
     ports:
       - 127.0.0.1:2113:2113
+    volumes:
+      - logs:/var/log/kurrentdb
 
   tidegate:
     # Load the image of a release first. Otherwise Compose builds it, which takes 10 to 20 minutes.
@@ -20,6 +22,8 @@ services:
     build:
       context: ../../../..
       dockerfile: examples/agent/packaging/Dockerfile
+    command: [run, --config, /etc/tidegate/tidegate.toml, --watch-config]
+    hostname: tidegate
     read_only: true
     stop_grace_period: 30s
     depends_on: [kurrentdb]
@@ -28,8 +32,11 @@ services:
     ports:
       - 127.0.0.1:2115:2115
     volumes:
-      - ./tidegate.toml:/etc/tidegate/tidegate.toml:ro
+      # A mount of the file would keep its former content if an editor replaces it.
+      - .:/etc/tidegate:ro
+      - logs:/var/log/kurrentdb:ro
       - state:/var/lib/tidegate
 
 volumes:
+  logs:
   state:

@@ -8,6 +8,7 @@ x-agent: &agent
   build:
     context: ../../../..
     dockerfile: examples/agent/packaging/Dockerfile
+  command: [run, --config, /etc/tidegate/tidegate.toml, --watch-config]
   restart: unless-stopped
   stop_grace_period: 30s
   depends_on:
@@ -43,7 +44,7 @@ services:
     ports:
       - 127.0.0.1:2115:2115
     volumes:
-      - ./tidegate.toml:/etc/tidegate/tidegate.toml:ro
+      - .:/etc/tidegate:ro
       - agent1:/var/lib/tidegate
 
   agent2:
@@ -54,7 +55,7 @@ services:
     ports:
       - 127.0.0.1:2116:2115
     volumes:
-      - ./tidegate.toml:/etc/tidegate/tidegate.toml:ro
+      - .:/etc/tidegate:ro
       - agent2:/var/lib/tidegate
 
 volumes:
