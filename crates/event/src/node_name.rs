@@ -39,7 +39,8 @@ impl<'a> Pod<'a> {
         Self::from_log(node).or_else(|| Self::from_address(node))
     }
 
-    fn from_log(node: &'a str) -> Option<Self> {
+    /// Parses `NAMESPACE/POD`, the name of a node in a container log.
+    pub fn from_log(node: &'a str) -> Option<Self> {
         let (namespace, name) = node.split_once('/').filter(|_| !node.contains(':'))?;
         Some(Self { name, namespace: Some(namespace) })
     }

@@ -38,6 +38,8 @@ pub(crate) struct Poller {
     metrics_tasks: BTreeMap<Name, AbortHandle>,
     /// The signals about the configuration, until they are sent.
     settings: Vec<Signal>,
+    /// The sample of the platform, until the first intake.
+    platform: Option<Signal>,
     /// It is sent with the first gossip round, because a cluster has only one source that polls gossip.
     consumer_list: Vec<Signal>,
     /// `None` without consumers, when the gossip has the whole cursor.
@@ -69,7 +71,8 @@ impl Poller {
             latest,
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
-            settings: inner.turned_off().into_iter().filter_map(report).chain(platform(inner)).collect(),
+            settings: inner.turned_off().into_iter().filter_map(report).collect(),
+            platform: platform(inner),
             consumer_list: consumer_list(inner).collect(),
             cursor: (!inner.consumer_names().is_empty()).then(|| Parts::of(from)),
         };
@@ -163,6 +166,8 @@ impl Poller {
     }
 
     fn intake(&mut self, mut signals: Vec<Signal>) -> Intake {
+        // The first gossip round composes the remedies of restored issues again, so the platform must be known by then.
+        signals.splice(..0, self.platform.take());
         signals.append(&mut self.settings);
         Intake::new(signals)
     }

@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use http::Response;
 use tidegate_base::Secret;
-use tidegate_event::{ClusterViews, ViewError, ViewErrorKind};
-use tidegate_source_kurrentdb::KurrentDb;
+use tidegate_detect::internal::Deployment;
+use tidegate_event::{ClusterViews, Event, Signal, ViewError, ViewErrorKind};
+use tidegate_source_kurrentdb::{KurrentDb, Platform};
 use tidegate_testkit::acceptance::ClosedPort;
 use tidegate_testkit::server::{Fault, Point, Server, text};
 use tokio::time::{Instant, timeout};
@@ -39,6 +40,15 @@ async fn polls_a_healthy_cluster_every_thirty_seconds() {
     assert!(requests.iter().all(|received| received.request.headers()["accept"] == "application/json"));
     assert!(requests.iter().all(|received| !received.request.headers().contains_key("authorization")));
     assert_eq!(nodes.servers[0].connections(), 1, "one connection for all requests");
+}
+
+/// Otherwise that round would give a restored issue the commands for systemd.
+#[tokio::test(start_paused = true)]
+async fn platform_precedes_the_first_round() {
+    let nodes = ThreeNodes::start().await;
+    let signals = Intakes::open(nodes.builder().with_platform(Platform::Kubernetes)).await.next().await.signals;
+    let Some(Signal::Event(Event::Metric(first))) = signals.first() else { panic!("{signals:?}") };
+    assert_eq!(first.payload::<Deployment>().map(|deployment| deployment.runs_on), Some("kubernetes"));
 }
 
 #[tokio::test(start_paused = true)]
