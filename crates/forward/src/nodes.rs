@@ -118,13 +118,19 @@ impl Nodes {
         let (silent, reporting): (Vec<_>, Vec<_>) = self.0.iter().partition(|(_, node)| node.is_silent(now));
         let rename = |(old, node): (&Resource, &Node)| {
             let (new, _) = reporting.iter().find(|(new, other)| other.continues(node) && new.node == old.node)?;
-            Some((old.clone(), format!("Its agent now reports it as {new}.")))
+            Some((old.clone(), (*new).clone()))
         };
         let renamed: Vec<_> = silent.into_iter().filter(|(_, node)| !node.is_listed).filter_map(rename).collect();
         let mut signals = Vec::new();
-        for (old, why) in renamed {
-            self.0.remove(&old);
-            signals.extend(self.close_issues(why, old));
+        for (old, new) in renamed {
+            let Some(former) = self.0.remove(&old) else { continue };
+            let why = format!("Its agent now reports it as {new}.");
+            // It is no new machine, and so replaces no dead one.
+            let node = self.0.entry(new).or_default();
+            node.joined_at = node.joined_at.min(former.joined_at);
+            node.is_replacement |= former.is_replacement;
+            let ended = if former.is_machine(&old) { old } else { old.with_part(NODE_AGENT_PART) };
+            signals.extend(self.close_issues(why, ended));
         }
         signals
     }
@@ -154,12 +160,7 @@ impl Nodes {
 
     /// Pairs silent machines with new ones of the same cluster.
     fn replacements(&self, now: i64) -> BTreeMap<Resource, Resource> {
-        // A name with a port is that of a database node, whose other issues must stay open.
-        let is_machine = |resource: &Resource| {
-            resource.cluster.is_some() && resource.node.as_ref().is_some_and(|name| !name.contains(':'))
-        };
-        let machines =
-            self.0.iter().filter(|(resource, node)| node.is_in_kubernetes && !node.is_listed && is_machine(resource));
+        let machines = self.0.iter().filter(|(resource, node)| node.is_machine(resource) && !node.is_listed);
         let (silent, mut reporting): (Vec<_>, Vec<_>) = machines.partition(|(_, node)| node.is_silent(now));
         reporting.sort_by_key(|(_, node)| node.joined_at);
         let pair = |(old, node): (&Resource, &Node)| {
@@ -249,6 +250,13 @@ impl Nodes {
 }
 
 impl Node {
+    /// Returns whether it is a machine of Kubernetes. Any other name can be that of a database node, whose issues must stay open.
+    fn is_machine(&self, resource: &Resource) -> bool {
+        self.is_in_kubernetes
+            && resource.cluster.is_some()
+            && resource.node.as_ref().is_some_and(|name| !name.contains(':'))
+    }
+
     fn is_silent(&self, now: i64) -> bool {
         self.pulse.is_none_or(|(at, limit)| now.abs_diff(at) > limit)
     }

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde_json::json;
 use tidegate_base::{Clock as _, ManualClock, Secret};
-use tidegate_event::internal::{NodeAgent, is_only_for_detectors};
+use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent, is_only_for_detectors};
 use tidegate_event::{Cursor, Event, LogRecord, Resource, Sample, Signal};
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
@@ -484,4 +484,25 @@ async fn pod_of_each_agent_is_known_after_a_restart() {
     let pod = |event| if let Event::Metric(sample) = event { sample.payload::<NodeAgent>().cloned() } else { None };
     let pods: Vec<_> = events(tick.signals).into_iter().filter_map(pod).map(|agent| agent.pod).collect();
     assert_eq!(pods, [Some("shop/agent-a".into()), None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_machine() {
+    for (name, part) in [("m", None), ("db:2113", Some(NODE_AGENT_PART)), ("vm", Some(NODE_AGENT_PART))] {
+        let mut central = Central::start(agents()).await;
+        central.send(2, 0, vec![central.pulse("dead", None)]).await;
+        let mut retired = Vec::new();
+        for minute in 0..12 {
+            let cluster = if (3..6).contains(&minute) { "typo" } else { "orders" };
+            central.send(1, minute, vec![central.pulse_of(node(name).with_cluster(cluster), None)]).await;
+            let tick = central.intakes.next().await.expect("endless").expect("an intake");
+            retired.extend(tick.signals.into_iter().filter_map(|signal| match signal {
+                Signal::Retired { resource, .. } => Some(resource),
+                _ => None,
+            }));
+            central.clock.advance(60 * SECOND);
+        }
+        let ended = |cluster| Resource { part: part.map(Into::into), ..node(name).with_cluster(cluster) };
+        assert_eq!(retired, [ended("orders"), ended("typo")]);
+    }
 }
