@@ -82,6 +82,11 @@ each agent gets its pod and namespace:
                     - { name: TIDEGATE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
     DaemonSet: *pod
 
+two replicas do not share one POD:
+  values: { replicas: 2, env: [{ name: POD, value: blue }] }
+  expect:
+    StatefulSet: *pod
+
 defaults can be removed:
   values: { replicas: 2, affinity: { podAntiAffinity: {} }, podSecurityContext: { runAsUser: null, fsGroup: null } }
   expect:

@@ -50,7 +50,7 @@ pub(super) fn with_volume_commands(issue: &IssueKey, remedy: String) -> String {
         .replace("` on the node to find", "` to find")
 }
 
-/// Returns a remedy whose `curl` commands run in the pod that they address, if its name is known.
+/// Returns a remedy whose `curl` commands run in the pod that they address, if its name and namespace are known.
 ///
 /// The agent's image has no curl, and the path of the CA certificate in that pod is unknown. A request to the loopback address
 /// needs no such certificate, because it stays in the pod.
@@ -58,7 +58,8 @@ pub(super) fn with_local_curl(remedy: &str) -> String {
     let convert = |code: &str| {
         let arguments = code.strip_prefix(CURL.trim_start_matches('`'))?;
         let address = arguments.split_once("://")?.1.split('/').next()?;
-        let pod = kubectl_arguments(&[Pod::of(address)?]);
+        // The current namespace can have another database with that name, which would then get the request.
+        let pod = kubectl_arguments(&[Pod::of(address).filter(|pod| pod.namespace.is_some())?]);
         Some(format!("`kubectl exec -it {pod} -- curl -k --connect-to ::127.0.0.1: -u admin{arguments}`"))
     };
     let parts = spans(remedy).into_iter().map(|span| {
@@ -140,8 +141,8 @@ mod tests {
             ),
             (
                 Some("a-0"),
-                "`curl -u admin -f https://10.0.0.1/a`",
-                "`curl --cacert ca.crt -u admin -f https://10.0.0.1/a`. ca.crt is the cluster's CA certificate.",
+                "`curl -u admin -f https://db-2.example.net/a`",
+                "`curl --cacert ca.crt -u admin -f https://db-2.example.net/a`. ca.crt is the cluster's CA certificate.",
             ),
             (
                 None,

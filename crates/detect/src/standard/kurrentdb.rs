@@ -470,7 +470,7 @@ impl Wording for Seconds {
 fn start_node_agent(target: &Target<'_>) -> String {
     format!(
         "Check that the node agent runs on {}, and can reach the central one. If the machine no longer exists, add \
-         \"{}\" to `removed` of the source `agents`.",
+         \"{}\" to `removed` of the source `agents` (`nodeAgents.removed` in the Helm chart).",
         target.node(),
         target.entry()
     )

@@ -2,7 +2,9 @@
 {{- $name := include "tidegate.resourceName" . }}
 {{- $workload := dict "root" . "name" $name "values" .Values }}
 {{- $env := concat (.Values.env | default list) (.Values.extraEnv | default list) }}
-{{- $shared := gt (include "tidegate.replicas" $ | int) 1 -}}
+{{- $shared := gt (include "tidegate.replicas" $ | int) 1 }}
+{{- /* The address of each replica needs the chart's own POD. */}}
+{{- range $env }}{{ if and $shared (eq .name "POD") }}{{ $env = without $env . }}{{ end }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
