@@ -172,14 +172,12 @@ impl Never {
 
 fn setup(incident: &DeValue<'_>) -> Setup {
     let source = |key| field(field(incident, "source")?, key);
-    let bytes = |size: &DeValue<'_>| {
-        Some((size.as_str()?.strip_suffix("GiB")?.parse::<f64>().ok()? * f64::from(1 << 30)) as u64)
-    };
+    let bytes = |size: &DeValue<'_>| tidegate_base::parse_size(size.as_str()?).ok();
     let hosts =
         |hosts: &DeValue<'_>| hosts.as_array().expect("a list").iter().map(|host| number(host.get_ref())).collect();
     Setup {
         discover: source("discover").and_then(DeValue::as_bool).unwrap_or_default(),
-        physical_memory: source("physical_memory").map(|size| bytes(size).expect("a size in GiB")),
+        physical_memory: source("physical_memory").map(|size| bytes(size).expect("a size")),
         moves: list(incident, "moves").map(hosts).collect(),
         nodes: list(incident, "nodes").map(number).collect(),
         services: list(incident, "services").map(hosts).collect(),
