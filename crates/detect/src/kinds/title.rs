@@ -4,6 +4,7 @@ use tidegate_event::internal::Kind;
 use tidegate_event::{IssueKey, Origin};
 
 use crate::Ledger;
+use crate::machine::Heap;
 
 /// Returns whether tidegate has written the summary of an issue, and not a user's rule or detector.
 pub(crate) fn is_known(key: &IssueKey) -> bool {
@@ -20,6 +21,9 @@ pub(crate) fn of(key: &IssueKey) -> Option<String> {
     if resource.is_empty() || **key.kind() == *"store-failing" {
         let problem = [" of", " on", " in", " with"].iter().find_map(|preposition| start.strip_suffix(preposition));
         return Some(problem.unwrap_or(start).to_owned());
+    }
+    if **key.kind() == *"memory-usage" && resource.part.as_deref() == Some(Heap::PART) {
+        return Some(format!("High heap usage on {}", resource.without_part()));
     }
     Some(format!("{start} {resource}"))
 }

@@ -56,3 +56,9 @@ fn has_the_threshold_and_the_remedy_of_its_kind() {
     assert_eq!(verdicts(&findings), ["75 met"]);
     assert_eq!(&*details(&findings[0]).remedy, "Call us.");
 }
+
+#[test]
+fn title_names_the_heap_after_the_end() {
+    let key = tidegate_event::IssueKey::new("memory-usage", node("a").with_part(Heap::PART));
+    assert_eq!(crate::kinds::title::of(&key).as_deref(), Some("High heap usage on node a of cluster orders"));
+}
