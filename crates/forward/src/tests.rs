@@ -488,8 +488,10 @@ async fn pod_of_each_agent_is_known_after_a_restart() {
 
 #[tokio::test(start_paused = true)]
 async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_machine() {
-    for (name, part) in [("m", None), ("db:2113", Some(NODE_AGENT_PART)), ("vm", Some(NODE_AGENT_PART))] {
-        let mut central = Central::start(agents()).await;
+    let of_agent = Some(NODE_AGENT_PART);
+    for (name, part) in [("m", None), ("listed", None), ("db:2113", of_agent), ("vm", of_agent)] {
+        let is_listed = name == "listed";
+        let mut central = Central::start(agents().with_nodes(is_listed.then(|| node(name)))).await;
         central.send(2, 0, vec![central.pulse("dead", None)]).await;
         let mut retired = Vec::new();
         for minute in 0..12 {
@@ -503,6 +505,7 @@ async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_mach
             central.clock.advance(60 * SECOND);
         }
         let ended = |cluster| Resource { part: part.map(Into::into), ..node(name).with_cluster(cluster) };
-        assert_eq!(retired, [ended("orders"), ended("typo")]);
+        let expected = if is_listed { vec![ended("typo")] } else { vec![ended("orders"), ended("typo")] };
+        assert_eq!(retired, expected);
     }
 }

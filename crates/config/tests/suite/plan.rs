@@ -129,6 +129,27 @@ fn relative_paths_of_secrets_start_in_the_folder_of_the_file() {
 }
 
 #[test]
+fn only_complete_json_may_have_several_lines_in_a_secret_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("tidegate.toml");
+    let text = "[[integration]]\nname = \"a\"\nsink = \"pager\"\nnumber = 3\npin = { file = \"pin\" }\n";
+    std::fs::write(&file, text).expect("written");
+    for (secret, expected) in [
+        ("{\n  \"type\": \"service_account\"\n}\n", None),
+        ("{\r\n\t\"type\": \"service_account\"\r\n}\r\n", None),
+        ("{\n  \"type\": \"serv", Some("is not a complete JSON object")),
+        ("12\n34\n", Some("must be a single line")),
+    ] {
+        std::fs::write(folder.path().join("pin"), secret).expect("written");
+        let error = Config::read(&file).expect("readable").build(&registry()).err().map(|errors| errors.to_string());
+        match (expected, error) {
+            (Some(expected), Some(error)) => assert!(error.contains(expected), "{error}"),
+            (expected, error) => assert_eq!(expected, error.as_deref(), "{secret:?}"),
+        }
+    }
+}
+
+#[test]
 fn without_sources_keeps_integrations() {
     let plan = plan(FULL).without_sources();
     assert_eq!((plan.sources().len(), plan.integrations().len()), (0, 2));

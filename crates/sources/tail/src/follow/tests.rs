@@ -16,6 +16,8 @@ use crate::{StartFrom, Tail};
 
 struct Fixture {
     folder: tempfile::TempDir,
+    /// The source also watches the parent directory, so other tests must not write there.
+    _parent: tempfile::TempDir,
     follower: Follower,
     seconds: u64,
 }
@@ -26,10 +28,11 @@ impl Fixture {
     }
 
     fn starting_from(from: StartFrom) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
+        let parent = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir_in(&parent).expect("a folder");
         let tail = Tail::builder().with_path(folder.path()).with_from(from).build();
         let follower = Follower::new(tail.expect("valid settings").settings(), None);
-        Self { folder, follower, seconds: 0 }
+        Self { folder, _parent: parent, follower, seconds: 0 }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -174,6 +177,19 @@ fn truncated_file_with_the_same_banner_is_read_from_its_start() {
         let all = [lines("banner", 0..50), lines(name, 0..count)].concat();
         fs::write(&path, all.join("\n") + "\n").expect("written");
         assert_eq!(fixture.run(9), all);
+    }
+}
+
+#[test]
+fn file_with_another_start_is_read_again_although_its_end_is_similar() {
+    let mut fixture = Fixture::new();
+    let path = fixture.path("log20260724.json");
+    for run in 1..3 {
+        let all = [vec![format!("run {run}")], lines("same", 0..3_000), vec![format!("end {run}")]].concat();
+        let mut file = fs::File::create(&path).expect("a file");
+        writeln!(file, "{}", all.join("\n")).expect("written");
+        file.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(run)).expect("set");
+        assert!(fixture.run(9) == all, "run {run}");
     }
 }
 
@@ -358,6 +374,7 @@ fn log_is_missing_while_its_newest_file_cannot_be_opened() {
     }
 }
 
+#[cfg(unix)]
 #[test]
 fn only_a_missing_container_log_is_absent() {
     for has_container_logs in [true, false] {
@@ -368,10 +385,17 @@ fn only_a_missing_container_log_is_absent() {
         assert!(!fixture.is_log_missing());
         fs::remove_file(fixture.path("db.log")).expect("removed");
         assert!(fixture.is_log_missing());
-        let Signal::Event(Event::Metric(sample)) = fixture.follower.supplies(DateTime::UNIX_EPOCH).remove(0) else {
-            panic!("no sample")
+        let is_absent = |fixture: &mut Fixture| {
+            let Signal::Event(Event::Metric(sample)) = fixture.follower.supplies(DateTime::UNIX_EPOCH).remove(0) else {
+                panic!("no sample")
+            };
+            Supply::read(&sample).expect("a supply").1.is_absent()
         };
-        assert_eq!(Supply::read(&sample).expect("a supply").1.is_absent(), has_container_logs);
+        assert_eq!(is_absent(&mut fixture), has_container_logs);
         assert_eq!(fixture.follower.inspection().failures.is_empty(), has_container_logs);
+        std::os::unix::fs::symlink("loop.log", fixture.path("loop.log")).expect("a link");
+        assert!(fixture.is_log_missing() && !is_absent(&mut fixture));
+        fixture.follower = Follower::new(fixture.follower.settings.clone(), None);
+        assert!(fixture.is_log_missing() && !is_absent(&mut fixture), "after a start");
     }
 }
