@@ -62,7 +62,12 @@ impl Agents {
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         Self {
             name: name.into(),
-            expected: Arc::new(Expected { listed: BTreeSet::new(), removed: BTreeSet::new(), interval: INTERVAL }),
+            expected: Arc::new(Expected {
+                listed: BTreeSet::new(),
+                removed: BTreeSet::new(),
+                monitored: None,
+                interval: INTERVAL,
+            }),
             clock: Arc::new(SystemClock::new()),
             sender,
             batches: Arc::new(Mutex::new(receiver)),
@@ -80,6 +85,13 @@ impl Agents {
     /// Sets the nodes that are no longer expected. Their issues close.
     pub fn with_removed(mut self, nodes: impl IntoIterator<Item = Resource>) -> Self {
         Arc::make_mut(&mut self.expected).removed = nodes.into_iter().collect();
+        self
+    }
+
+    /// Sets the resources of the router's other sources. A database node outside them ends if its agent gets another cluster.
+    #[doc(hidden)]
+    pub fn with_monitored(mut self, resources: Vec<Resource>) -> Self {
+        Arc::make_mut(&mut self.expected).monitored = Some(resources);
         self
     }
 
@@ -144,7 +156,7 @@ impl Source for Agents {
         let next = |(agents, mut ticks): (Self, Interval)| async move {
             let intake = tokio::select! {
                 biased;
-                _ = ticks.tick() => agents.state().tick(agents.clock.system_time()),
+                _ = ticks.tick() => agents.state().tick(&agents.expected, agents.clock.system_time()),
                 Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
                     agents.state().intake(batch, ack, &agents)
                 }
@@ -171,8 +183,8 @@ struct State {
 }
 
 impl State {
-    fn tick(&mut self, now: DateTime<Utc>) -> Intake {
-        let mut intake = Intake::new(self.nodes.remove_renamed(now));
+    fn tick(&mut self, expected: &Expected, now: DateTime<Utc>) -> Intake {
+        let mut intake = Intake::new(self.nodes.remove_renamed(expected, now));
         intake.signals.extend(self.nodes.remove_replaced(now));
         intake.cursor = (!intake.signals.is_empty()).then(|| self.to_cursor());
         intake.signals.extend(self.nodes.samples(now));

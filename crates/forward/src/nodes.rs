@@ -32,8 +32,17 @@ pub(crate) const MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
 pub(crate) struct Expected {
     pub(crate) listed: BTreeSet<Resource>,
     pub(crate) removed: BTreeSet<Resource>,
+    /// The resources of the other sources; `None` if they are unknown.
+    pub(crate) monitored: Option<Vec<Resource>>,
     /// The longest interval of measurements that the detectors allow for.
     pub(crate) interval: Duration,
+}
+
+impl Expected {
+    /// Returns whether a node may be a database node that another source monitors. Its issues must then stay open.
+    fn may_be_polled(&self, node: &Resource) -> bool {
+        has_port(node) && self.monitored.as_ref().is_none_or(|all| all.iter().any(|one| one.covers(node)))
+    }
 }
 
 /// The last report of a node agent.
@@ -113,14 +122,15 @@ impl Nodes {
     }
 
     /// Removes each silent node whose agent now reports it under another cluster. Returns the signals that close their issues.
-    pub(crate) fn remove_renamed(&mut self, now: DateTime<Utc>) -> Vec<Signal> {
+    pub(crate) fn remove_renamed(&mut self, expected: &Expected, now: DateTime<Utc>) -> Vec<Signal> {
         let now = now.timestamp_millis();
         let (silent, reporting): (Vec<_>, Vec<_>) = self.0.iter().partition(|(_, node)| node.is_silent(now));
         let rename = |(old, node): (&Resource, &Node)| {
             let (new, _) = reporting.iter().find(|(new, other)| other.continues(node) && new.node == old.node)?;
             Some((old.clone(), (*new).clone()))
         };
-        let renamed: Vec<_> = silent.into_iter().filter(|(_, node)| !node.is_listed).filter_map(rename).collect();
+        let may_end = |(old, node): &(&Resource, &Node)| !node.is_listed && !expected.may_be_polled(old);
+        let renamed: Vec<_> = silent.into_iter().filter(may_end).filter_map(rename).collect();
         let mut signals = Vec::new();
         for (old, new) in renamed {
             let Some(former) = self.0.remove(&old) else { continue };
@@ -129,8 +139,7 @@ impl Nodes {
             let node = self.0.entry(new).or_default();
             node.joined_at = node.joined_at.min(former.joined_at);
             node.is_replacement |= former.is_replacement;
-            let ended = if former.is_machine(&old) { old } else { old.with_part(NODE_AGENT_PART) };
-            signals.extend(self.close_issues(why, ended));
+            signals.extend(self.close_issues(why, old));
         }
         signals
     }
@@ -252,9 +261,7 @@ impl Nodes {
 impl Node {
     /// Returns whether it is a machine of Kubernetes. Any other name can be that of a database node, whose issues must stay open.
     fn is_machine(&self, resource: &Resource) -> bool {
-        self.is_in_kubernetes
-            && resource.cluster.is_some()
-            && resource.node.as_ref().is_some_and(|name| !name.contains(':'))
+        self.is_in_kubernetes && resource.cluster.is_some() && resource.node.is_some() && !has_port(resource)
     }
 
     fn is_silent(&self, now: i64) -> bool {
@@ -287,6 +294,11 @@ impl Node {
         let late = late.map(|at| format!("the agent's queue for log lines has been behind since {}", time(at)));
         self.problem.clone().or(late)
     }
+}
+
+/// Returns whether a node is named like a database node, `HOST:PORT`.
+fn has_port(node: &Resource) -> bool {
+    node.node.as_ref().is_some_and(|name| name.contains(':'))
 }
 
 /// Returns why the detectors cannot rely on the measurements of a node.

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde_json::json;
 use tidegate_base::{Clock as _, ManualClock, Secret};
-use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent, is_only_for_detectors};
+use tidegate_event::internal::{NodeAgent, is_only_for_detectors};
 use tidegate_event::{Cursor, Event, LogRecord, Resource, Sample, Signal};
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
@@ -488,10 +488,15 @@ async fn pod_of_each_agent_is_known_after_a_restart() {
 
 #[tokio::test(start_paused = true)]
 async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_machine() {
-    let of_agent = Some(NODE_AGENT_PART);
-    for (name, part) in [("m", None), ("listed", None), ("db:2113", of_agent), ("vm", of_agent)] {
-        let is_listed = name == "listed";
-        let mut central = Central::start(agents().with_nodes(is_listed.then(|| node(name)))).await;
+    let polling = || agents().with_monitored(vec![Resource::new().with_cluster("orders")]);
+    for (name, agents, ended) in [
+        ("m", polling(), &["orders", "typo"][..]),
+        ("vm", polling(), &["orders", "typo"]),
+        ("listed", polling().with_nodes([node("listed")]), &["typo"]),
+        ("db:2113", polling(), &["typo"]),
+        ("db:2113", agents(), &[]),
+    ] {
+        let mut central = Central::start(agents).await;
         central.send(2, 0, vec![central.pulse("dead", None)]).await;
         let mut retired = Vec::new();
         for minute in 0..12 {
@@ -504,8 +509,7 @@ async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_mach
             }));
             central.clock.advance(60 * SECOND);
         }
-        let ended = |cluster| Resource { part: part.map(Into::into), ..node(name).with_cluster(cluster) };
-        let expected = if is_listed { vec![ended("typo")] } else { vec![ended("orders"), ended("typo")] };
-        assert_eq!(retired, expected);
+        let expected: Vec<_> = ended.iter().map(|cluster| node(name).with_cluster(*cluster)).collect();
+        assert_eq!(retired, expected, "{name}");
     }
 }

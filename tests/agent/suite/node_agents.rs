@@ -99,6 +99,24 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
     central.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_corrected_cluster_name_leaves_no_entry_of_a_database_node() {
+    let (central_site, node_site) = (Site::new(&central_config("http://127.0.0.1:9")), Site::new(""));
+    let central = central_site.start();
+    central.wait_until_started().await;
+    let config = node_config(&central.address()).replace("\"a\"", "\"db:2113\"");
+    node_site.write("tidegate.toml", config.replace("orders", "typo"));
+    node_site.write("logs/log20260725.json", "");
+    let node = node_site.start();
+    let has_entry = |name: &str| central_site.succeed(&["status"]).contains(&format!("  {name}: last report"));
+    wait_until("the wrong name", || has_entry("typo/db:2113")).await;
+    node_site.write("tidegate.toml", config);
+    node_site.succeed(&["reload"]);
+    wait_until("only the new name", || has_entry("orders/db:2113") && !has_entry("typo/db:2113")).await;
+    node.stop().await;
+    central.stop().await;
+}
+
 #[test]
 fn a_file_whose_problems_nobody_would_detect_is_an_error() {
     let node = node_config("127.0.0.1:2115");

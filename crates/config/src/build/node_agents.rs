@@ -16,11 +16,12 @@ impl Builder<'_> {
     /// Returns the sources, in a node agent with their reporter.
     pub(super) fn node_agents(
         &self,
-        sources: Vec<ConfiguredSource>,
+        mut sources: Vec<ConfiguredSource>,
         integrations: &[PlannedIntegration],
         status: &Status,
     ) -> Vec<ConfiguredSource> {
         self.check_central_agent(&sources, status);
+        share_monitored(&mut sources);
         let Some(section) = self.forwarding().next() else { return sources };
         self.check_node_agent(&section, integrations);
         let (central, others): (Vec<_>, Vec<_>) = integrations.iter().partition(|one| one.kind == FORWARDING_SINK);
@@ -113,6 +114,16 @@ impl Builder<'_> {
                            `alertmanager` to the central agent";
             first.refuse_at("sink", problem);
         }
+    }
+}
+
+/// Passes the resources of the other sources to the source `agents`.
+fn share_monitored(sources: &mut [ConfiguredSource]) {
+    let (central, others): (Vec<_>, Vec<_>) = sources.iter_mut().partition(|source| source.has_node_agents);
+    for source in central {
+        let Some((agents, _)) = &source.agents else { continue };
+        let monitored = others.iter().flat_map(|other| other.resources.clone()).collect();
+        source.source = Box::new(agents.clone().with_monitored(monitored));
     }
 }
 
