@@ -178,11 +178,10 @@ impl LogFile {
             {
                 return Ok(Stop::NotText(reason));
             }
-            let modified = self.read.map_or(0, Stamp::seconds);
             if let Some(recent) = &mut self.recent {
-                recent.fill(file, &self.position, modified)?;
+                recent.fill(file, &self.position)?;
             }
-            self.position.modified = modified;
+            self.position.modified = self.read.map_or(0, Stamp::seconds);
             let mut bytes = buffer.get(edge..).unwrap_or_default();
             // If a file is truncated, a program that does not append continues at its former position, after null bytes.
             // Other programs write null bytes first and replace them later.

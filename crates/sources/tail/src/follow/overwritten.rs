@@ -29,14 +29,14 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    /// Reads the bytes before a valid position, unless they are known. `modified`: the file's last change, in seconds.
-    pub(super) fn fill(&mut self, file: &Handle, position: &FilePosition, modified: u64) -> io::Result<()> {
+    /// Reads the bytes before a valid position, unless they are known.
+    pub(super) fn fill(&mut self, file: &Handle, position: &FilePosition) -> io::Result<()> {
         let end = position.offset;
         if self.end != end && matches!(file, Handle::Plain(_)) {
             // A new position has no time. It skips the earlier lines on purpose.
-            let is_unchanged = position.modified == modified || position.modified == 0;
+            let is_new = position.modified == 0;
             let bytes = read_before(file, end, WINDOW)?.into();
-            *self = Self { bytes, end, certain_from: if is_unchanged { 0 } else { end } };
+            *self = Self { bytes, end, certain_from: if is_new { 0 } else { end } };
         }
         Ok(())
     }

@@ -35,6 +35,13 @@ impl Fixture {
         Self { folder, _parent: parent, follower, seconds: 0 }
     }
 
+    /// Continues with a new follower, from the saved positions.
+    fn restart(&mut self) {
+        let files = self.follower.files.iter().map(|file| &file.position);
+        let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
+        self.follower = Follower::new(self.follower.settings.clone(), Some(&cursor));
+    }
+
     fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -93,14 +100,12 @@ fn lines_that_overwrite_others_arrive_once() {
         let text = expected.join("\n") + "\n";
         let (first, rest) = text.as_bytes().split_at(expected[..before].join("\n").len() + 1);
         server.write_all(first).expect("written");
-        append(&path, &(lines("OTHER", 0..300).join("\n") + "\n"));
         let mut messages = fixture.run(9);
         if is_resumed {
-            let files = fixture.follower.files.iter().map(|file| &file.position);
-            let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
-            fixture.follower = Follower::new(fixture.follower.settings.clone(), Some(&cursor));
-            messages.extend(fixture.run(1));
+            fixture.restart();
         }
+        append(&path, &(lines("OTHER", 0..300).join("\n") + "\n"));
+        messages.extend(fixture.run(9));
         for (number, piece) in rest.chunks(piece).enumerate() {
             server.write_all(piece).expect("written");
             seconds += 1;
@@ -120,21 +125,21 @@ fn lines_that_overwrite_others_arrive_once() {
 /// The source cannot know these lines, so it repeats the file rather than lose them.
 #[test]
 fn lines_that_were_overwritten_during_a_stop_or_before_the_window_are_not_lost() {
-    for (others, is_stopped) in [(300, true), (1_500, false)] {
+    // A change within the second of the last read leaves the same time in the position.
+    for (others, is_stopped, first_second) in [(300, true, 2), (300, true, 1), (1_500, false, 2)] {
         let mut fixture = Fixture::new();
         let path = fixture.path("log20260724.json");
         let mut server = fs::File::create(&path).expect("a file");
         let expected = lines("server", 0..5_000);
         writeln!(server, "{}", expected[..3_000].join("\n")).expect("written");
         append(&path, &(lines("OTHER", 0..others).join("\n") + "\n"));
+        server.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(1)).expect("set");
         let mut messages = fixture.run(9);
-        for (seconds, piece) in (1..).zip(expected[3_000..].chunks(20)) {
+        for (seconds, piece) in (first_second..).zip(expected[3_000..].chunks(20)) {
             writeln!(server, "{}", piece.join("\n")).expect("written");
             server.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(seconds)).expect("set");
-            if is_stopped && seconds == 1 {
-                let files = fixture.follower.files.iter().map(|file| &file.position);
-                let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
-                fixture.follower = Follower::new(fixture.follower.settings.clone(), Some(&cursor));
+            if is_stopped && seconds == first_second {
+                fixture.restart();
             }
             messages.extend(fixture.run(1));
         }
