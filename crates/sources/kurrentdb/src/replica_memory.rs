@@ -11,7 +11,7 @@ use tidegate_event::{ClusterState, Name, NodeState, Presence};
 use tokio::sync::watch;
 
 use crate::node::Node;
-use crate::version::Version;
+use crate::version::{CONTAINER_HEAP_SHARE, Version};
 
 /// The share by which the limits of equal machines can differ.
 const TOLERANCE: f64 = 0.02;
@@ -91,13 +91,15 @@ impl ReplicaScale {
         let is_default = |limit: f64| {
             shares.iter().any(|share| (1.0 - RESERVED..=1.0 + TOLERANCE).contains(&(limit / share / configured)))
         };
+        let is_outgrown =
+            |limit: f64| !is_default(limit) && limit > configured * CONTAINER_HEAP_SHARE * (1.0 + TOLERANCE);
         if let Some(own) = heap_limit {
             let has_changed = self.own.replace(own).is_some_and(|former| !is_same(own, former));
             self.ratio = match self.voters {
                 _ if has_changed => None,
                 None => self.ratio,
                 // The voting nodes have outgrown the configured memory, so their limit is no share of it.
-                Some(voters) if voters > configured * (1.0 + RESERVED + TOLERANCE) => self.ratio,
+                Some(voters) if is_outgrown(voters) => self.ratio,
                 Some(voters) if is_same(own, voters) => None,
                 // Only the voting nodes have got more memory or a higher limit.
                 Some(voters) if is_default(own) && !is_default(voters) => None,
@@ -201,6 +203,8 @@ mod tests {
             (600.0, Some(1_200.0), 1_000.0),
             (300.0, Some(600.0), 1_000.0),
             (300.0, Some(600.0), 500.0),
+            // The voting nodes have grown by a third, and then to twice the size.
+            (300.0, Some(800.0), 500.0),
             (300.0, Some(1_200.0), 500.0),
         ] {
             scale.voters = voters;
