@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
 use tidegate_detect::{Condition, Detector, Finding};
-use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Pod};
+use tidegate_event::internal::{Kind, NOT_MEASURED, Need, configured_resource};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
@@ -61,16 +61,11 @@ impl Extent {
     }
 
     fn lacks(&self, issue: &IssueEvent) -> bool {
-        let covers = |resources: &Vec<Resource>| resources.iter().any(|one| one.covers(issue.key.resource()));
+        let resource = configured_resource(&issue.key).unwrap_or_else(|| issue.key.resource().clone());
+        let covers = |resources: &Vec<Resource>| resources.iter().any(|one| one.covers(&resource));
         let has_other_input = issue.evidence.iter().any(|reading| matches!(&*reading.name, LINES | COVERAGE_LOST));
         let is_affected = self.affected.as_ref().is_none_or(|affected| covers(affected) && !has_other_input);
-        is_affected && !covers(&self.read) && !self.may_read_pod(issue.key.resource())
-    }
-
-    /// Returns whether a resource is a pod in a cluster that a source reads. That source has the name of a machine.
-    fn may_read_pod(&self, resource: &Resource) -> bool {
-        resource.node.as_deref().and_then(Pod::from_log).is_some()
-            && self.read.iter().any(|one| one.cluster == resource.cluster)
+        is_affected && !covers(&self.read)
     }
 }
 
@@ -110,25 +105,5 @@ impl Detector for Limited {
             findings.push(Finding::new(key, Condition::cleared(self.extent.cause), now));
         }
         self.detector.tick(now, findings);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tidegate_event::{EpisodeId, Severity};
-
-    use super::*;
-
-    #[test]
-    fn log_of_a_machine_covers_the_pods_of_its_cluster() {
-        let node = |cluster: &str, node: &str| Resource::new().with_cluster(cluster).with_node(node);
-        let extent = Extent { affected: None, read: vec![node("orders", "machine-1")], cause: "" };
-        for (cluster, name, lacks) in
-            [("orders", "shop/db-1", false), ("billing", "shop/db-1", true), ("orders", "machine-2", true)]
-        {
-            let (key, at) = (IssueKey::new("log-truncation", node(cluster, name)), DateTime::UNIX_EPOCH);
-            let issue = IssueEvent::new(key, EpisodeId::new(at, [0; 10]), Severity::Critical, "", at);
-            assert_eq!(extent.lacks(&issue), lacks, "{cluster} {name}");
-        }
     }
 }

@@ -40,7 +40,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Parses `NAMESPACE/POD`, the name of a node in a container log.
-    pub fn from_log(node: &'a str) -> Option<Self> {
+    fn from_log(node: &'a str) -> Option<Self> {
         let (namespace, name) = node.split_once('/').filter(|_| !node.contains(':'))?;
         Some(Self { name, namespace: Some(namespace) })
     }

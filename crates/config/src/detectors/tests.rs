@@ -338,8 +338,13 @@ fn stalled_keys_configure_the_detector() {
 #[test]
 fn issues_from_logs_close_when_their_source_is_removed() {
     let tail = |node: &str| format!("[[source]]\ntype = \"tail\"\npath = \"/var/log/kurrentdb\"\n{node}\n");
-    for kind in [NodeFatal::KIND, ScavengeFailed::KIND, "log-truncation"] {
-        let key = IssueKey::new(kind, Resource::new().with_node("a"));
+    let of_node = |kind| (kind, IssueKey::new(kind, Resource::new().with_node("a")));
+    let of_pod = |kind| {
+        let machine = [(tidegate_event::internal::MACHINE_LABEL, "a")].into_iter().collect();
+        (kind, IssueKey::new(kind, Resource::new().with_node("shop/db-1")).with_extra_labels(machine))
+    };
+    let kinds = [NodeFatal::KIND, ScavengeFailed::KIND, "log-truncation"];
+    for (kind, key) in kinds.map(of_node).into_iter().chain(kinds.map(of_pod)) {
         let issue = IssueEvent::new(key, EpisodeId::new(at(0), [0; 10]), Severity::Error, "Failed", at(0));
         for (source, closes) in [
             (tail("node = \"a\""), false),
