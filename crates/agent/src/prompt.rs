@@ -16,7 +16,7 @@ pub(crate) fn line(question: &str) -> io::Result<Vec<u8>> {
 pub(crate) fn optional_line(question: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     eprint!("{question}\n> ");
     if !has_input_within(timeout) {
-        eprintln!();
+        eprintln!("No answer; skipping this question.");
         return Ok(Vec::new());
     }
     match read_line() {
