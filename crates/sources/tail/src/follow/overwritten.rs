@@ -53,7 +53,8 @@ impl Recent {
 
     /// Compares the bytes with the file. Returns the runs of complete lines that have changed, and makes the position valid again.
     ///
-    /// Returns `None` if nothing has changed, if the file has begun again, or if earlier changes may have been missed.
+    /// Returns `None` if nothing has changed, if the file has begun again, or if earlier changes may have been missed. After
+    /// such a change, the position is invalid, so that the whole file is read again.
     pub(super) fn overwritten(
         &mut self,
         file: &Handle,
@@ -71,6 +72,10 @@ impl Recent {
         let same = new.iter().zip(old).take_while(|(new, old)| new == old).count();
         let is_certain = start + same as u64 >= self.certain_from;
         if !is_certain || may_begin_earlier(&old[..same], start == 0) || !position.has_same_head(file)? {
+            // An invalid position keeps its digest, which identifies a rotated copy.
+            if position.is_in(file)? {
+                position.before = Some(digest(&[]));
+            }
             return Ok(None);
         }
         let Some(last_line) = memchr::memrchr(b'\n', &new).map(|end| end + 1) else { return Ok(None) };

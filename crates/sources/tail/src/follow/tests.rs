@@ -126,11 +126,14 @@ fn lines_that_overwrite_others_arrive_once() {
 #[test]
 fn lines_that_were_overwritten_during_a_stop_or_before_the_window_are_not_lost() {
     // A change within the second of the last read leaves the same time in the position.
-    for (others, is_stopped, first_second) in [(300, true, 2), (300, true, 1), (1_500, false, 2)] {
+    let cases = [(300, true, 2), (300, true, 1), (1_500, false, 2)];
+    // With fewer lines, the server reaches the window, but not the end of the file.
+    let counts = |case: (usize, _, _)| [(case, 5_000), (case, 3_000 + case.0 / 2)];
+    for ((others, is_stopped, first_second), count) in cases.into_iter().flat_map(counts) {
         let mut fixture = Fixture::new();
         let path = fixture.path("log20260724.json");
         let mut server = fs::File::create(&path).expect("a file");
-        let expected = lines("server", 0..5_000);
+        let expected = lines("server", 0..count);
         writeln!(server, "{}", expected[..3_000].join("\n")).expect("written");
         append(&path, &(lines("OTHER", 0..others).join("\n") + "\n"));
         server.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(1)).expect("set");
@@ -144,7 +147,7 @@ fn lines_that_were_overwritten_during_a_stop_or_before_the_window_are_not_lost()
             messages.extend(fixture.run(1));
         }
         let messages: std::collections::BTreeSet<String> = messages.into_iter().chain(fixture.run(9)).collect();
-        assert_eq!(expected.iter().find(|line| !messages.contains(*line)), None, "{others}");
+        assert_eq!(expected.iter().find(|line| !messages.contains(*line)), None, "{others} {count}");
     }
 }
 
