@@ -11,7 +11,7 @@ use tidegate_event::{ClusterState, Name, NodeState, Presence};
 use tokio::sync::watch;
 
 use crate::node::Node;
-use crate::version::{CONTAINER_HEAP_SHARE, Version};
+use crate::version::Version;
 
 /// The share by which the limits of equal machines can differ.
 const TOLERANCE: f64 = 0.02;
@@ -46,6 +46,18 @@ pub(crate) struct ReplicaScale {
     own: Option<f64>,
     /// The ratio of its memory to `physical_memory`, since that limit was comparable.
     ratio: Option<f64>,
+    basis: Basis,
+}
+
+/// How reliable the ratio is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Basis {
+    #[default]
+    Unconfirmed,
+    /// The voting nodes had the default share of the configured memory. Their later changes do not affect the replica.
+    Confirmed,
+    /// The replica's limit has changed. The voting nodes may follow it to another share of their memory.
+    Changed,
 }
 
 impl HeapLimits {
@@ -91,19 +103,23 @@ impl ReplicaScale {
         let is_default = |limit: f64| {
             shares.iter().any(|share| (1.0 - RESERVED..=1.0 + TOLERANCE).contains(&(limit / share / configured)))
         };
-        let is_outgrown =
-            |limit: f64| !is_default(limit) && limit > configured * CONTAINER_HEAP_SHARE * (1.0 + TOLERANCE);
         if let Some(own) = heap_limit {
             let has_changed = self.own.replace(own).is_some_and(|former| !is_same(own, former));
             self.ratio = match self.voters {
                 _ if has_changed => None,
                 None => self.ratio,
+                Some(_) if self.basis == Basis::Confirmed => self.ratio,
                 // The voting nodes have outgrown the configured memory, so their limit is no share of it.
-                Some(voters) if is_outgrown(voters) => self.ratio,
-                Some(voters) if is_same(own, voters) => None,
+                Some(voters) if voters > configured * (1.0 + RESERVED + TOLERANCE) => self.ratio,
                 // Only the voting nodes have got more memory or a higher limit.
                 Some(voters) if is_default(own) && !is_default(voters) => None,
+                Some(voters) if is_same(own, voters) => None,
                 Some(voters) => Some(own / voters),
+            };
+            self.basis = match self.basis {
+                _ if has_changed => Basis::Changed,
+                Basis::Unconfirmed if self.voters.is_some_and(is_default) => Basis::Confirmed,
+                basis => basis,
             };
         }
         configured * self.ratio.unwrap_or(1.0)
@@ -196,16 +212,19 @@ mod tests {
             (900.0, None, 1_000.0),
             (900.0, Some(600.0), 1_500.0),
             (900.0, None, 1_500.0),
-            // All nodes have a lower share.
-            (900.0, Some(450.0), 2_000.0),
+            // The voting nodes get a higher share, or more memory.
+            (900.0, Some(700.0), 1_500.0),
+            (900.0, Some(900.0), 1_500.0),
             (600.0, Some(450.0), 1_000.0),
             (600.0, Some(700.0), 1_000.0),
             (600.0, Some(1_200.0), 1_000.0),
             (300.0, Some(600.0), 1_000.0),
             (300.0, Some(600.0), 500.0),
-            // The voting nodes have grown by a third, and then to twice the size.
-            (300.0, Some(800.0), 500.0),
             (300.0, Some(1_200.0), 500.0),
+            // All nodes get a share of 80 %, the replica first.
+            (400.0, Some(600.0), 1_000.0),
+            (400.0, Some(640.0), 625.0),
+            (400.0, Some(800.0), 500.0),
         ] {
             scale.voters = voters;
             assert_eq!(
