@@ -1,4 +1,5 @@
-use tidegate_event::Event;
+use tidegate_detect::NodeFatal;
+use tidegate_event::{Event, Fields, LogLevel, LogRecord, Resource};
 use tidegate_router::RouterErrorKind;
 use tidegate_store::{Change, Space, StateStore};
 
@@ -130,6 +131,25 @@ async fn issues_of_nodes_removed_from_the_configuration_close_but_not_those_of_d
     let router = run(world.router().with_source(feed()).with_integration(integration("ops", &sink))).await;
     wait(1).await;
     assert_eq!(router.open().await, [format!("level {}", resource("discovered"))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_of_a_pod_stays_while_the_configuration_names_its_machine() {
+    let world = World::new();
+    let builder = |named: &[Resource]| {
+        let detector = NodeFatal::builder().build().expect("the defaults");
+        world.router().with_detector(detector).with_source_watching(Feed::new("feed"), named.to_vec())
+    };
+    let router = run(builder(&[Resource::new().with_cluster("orders"), resource("machine")])).await;
+    let pod = Fields::from_iter([("ProcessId", "7"), ("k8s.pod.name", "db-1"), ("k8s.namespace.name", "shop")]);
+    let line = LogRecord::new(resource("machine"), "No room", world.now()).with_level(LogLevel::Fatal);
+    router.publish(line.with_fields(pod).into()).await;
+    wait(1).await;
+    assert_eq!(router.open().await.len(), 1);
+    router.crash().await;
+    let router = run(builder(&[resource("machine")])).await;
+    wait(1).await;
+    assert_eq!(router.open().await, [format!("node-fatal {}", resource("shop/db-1"))]);
 }
 
 #[tokio::test(start_paused = true)]

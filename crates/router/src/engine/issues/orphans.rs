@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Need};
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Need, configured_resource};
 use tidegate_event::{IssueKey, Labels, Resource, Signal};
 
 use super::{Issues, plain};
@@ -128,7 +128,9 @@ impl Issues {
     /// Returns the resources that are no longer among the `named` ones.
     fn lost_resources(&self, named: &BTreeSet<Resource>) -> Lost {
         let dropped = self.dropped_resources(named);
-        let resources = self.ledger.open().map(|issue| issue.key.resource());
+        let is_on_named_machine = |key: &IssueKey| configured_resource(key).is_some_and(|one| named.contains(&one));
+        let keys = self.ledger.open().map(|issue| &issue.key);
+        let resources = keys.filter(|key| !is_on_named_machine(key)).map(IssueKey::resource);
         let affected: BTreeSet<&Resource> =
             resources.filter(|resource| dropped.iter().any(|name| name.covers(resource))).collect();
         let unmeasured =
