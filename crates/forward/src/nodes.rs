@@ -129,8 +129,8 @@ impl Nodes {
             let (new, _) = reporting.iter().find(|(new, other)| other.continues(node) && new.node == old.node)?;
             Some((old.clone(), (*new).clone()))
         };
-        let may_end = |(old, node): &(&Resource, &Node)| !node.is_listed && !expected.may_be_polled(old);
-        let renamed: Vec<_> = silent.into_iter().filter(may_end).filter_map(rename).collect();
+        let mut renamed: Vec<_> = silent.into_iter().filter(|(_, node)| !node.is_listed).filter_map(rename).collect();
+        renamed.retain(|(old, _)| !expected.may_be_polled(old));
         let mut signals = Vec::new();
         for (old, new) in renamed {
             let Some(former) = self.0.remove(&old) else { continue };
