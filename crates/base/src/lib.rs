@@ -43,8 +43,6 @@ pub mod setting;
 pub mod sort;
 #[doc(hidden)]
 pub mod task;
-#[doc(hidden)]
-pub mod tenancy;
 #[cfg(feature = "time-zones")]
 mod time_zone;
 mod units;

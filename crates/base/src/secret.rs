@@ -71,7 +71,7 @@ impl Secret {
     /// Creates a secret that is stored in an environment variable. What a file may have around it is ignored here too.
     pub fn from_env(name: impl Into<Arc<str>>) -> Self {
         let secret = Self { origin: Origin::Env(name.into()) };
-        if Author::current() == Author::Process { secret } else { secret.refused() }
+        if Author::current().is_other_user() { secret.refused() } else { secret }
     }
 
     /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so are the
@@ -81,10 +81,10 @@ impl Secret {
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
         static FILES: InUse<SecretFile> = InUse::empty();
         let path = path.into();
-        if Author::current() != Author::Process {
+        if Author::current().is_other_user() {
             let secret = Self { origin: Origin::File(Arc::new(SecretFile { path, last_good: OnceLock::new() })) };
             // A later use would read the file with the rights of the process.
-            let has_rights = Author::current() == Author::UserOfThread;
+            let has_rights = matches!(Author::current(), Author::UserOfThread);
             return if has_rights {
                 secret.fixed(secret.reveal().map(|Revealed(text)| text))
             } else {

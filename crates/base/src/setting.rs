@@ -31,8 +31,7 @@ use std::time::Duration;
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
 
 use crate::Secret;
-use crate::author::Author;
-use crate::tenancy::Tenancy;
+use crate::author::{Author, Tenancy};
 use crate::units::{parse_duration, parse_size};
 
 /// Names of the newtypes below. A deserializer may treat them specially, as `tidegate-config` does to resolve paths.
@@ -223,12 +222,12 @@ impl<'de> Deserialize<'de> for SizeConfig {
 #[doc(hidden)]
 #[deprecated(since = "0.1.7", note = "use `Registry::tenant_integration`")]
 pub fn without_paths<T>(read: impl FnOnce() -> T) -> T {
-    Tenancy::default().read(read)
+    Author::Tenant(Tenancy::default()).read(read)
 }
 
 impl<'de> Deserialize<'de> for PathConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        if Tenancy::current().is_some() || Author::current() == Author::Stranger {
+        if matches!(Author::current(), Author::Stranger | Author::Tenant(_)) {
             return Err(D::Error::custom("a path is not allowed; remove the key"));
         }
         let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };

@@ -8,8 +8,8 @@ mod json;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use tidegate_base::author::{Author, Tenancy};
 use tidegate_base::setting::SECRET_FORMS;
-use tidegate_base::tenancy::Tenancy;
 use tidegate_event::Name;
 use tidegate_router::Integration;
 use tidegate_sink::Metadata;
@@ -108,7 +108,7 @@ fn build(
     let (node, keys) = json::convert(settings, [("name", name), ("tenant_scope", tenant)], &report);
     let built = node.and_then(|node| {
         check_clusters(&report, &node, clusters);
-        registry.tenancy.read(|| single_integration(&report, &node, registry))
+        Author::Tenant(registry.tenancy.clone()).read(|| single_integration(&report, &node, registry))
     });
     let problems = report.into_problems();
     let Some(planned) = built.filter(|_| problems.is_empty()) else { return Err(errors(problems, &keys, &document)) };
@@ -137,13 +137,20 @@ pub(crate) fn may_use(sink: &str) -> bool {
     !["console", FORWARDING_SINK].contains(&sink)
 }
 
+/// Returns the keys whose presence or absence makes a sink use the machine's identity.
+pub(crate) fn machine_keys<'a>(section: &'a Section<'_>, sink: &'a Metadata) -> impl Iterator<Item = &'a str> {
+    let present = sink.machine_keys.iter().filter(|key| section.has(key));
+    present.chain(sink.machine_defaults.iter().filter(|key| !section.has(key))).map(|key| &**key)
+}
+
 /// Refuses the settings with which a sink would use the machine's identity.
 pub(crate) fn check_machine_keys(section: &Section<'_>, sink: &Metadata) {
-    for key in sink.machine_keys.iter().filter(|key| section.has(key)) {
-        section.refuse_at(key, format_args!("`{key}` is not allowed; remove it"));
-    }
-    for key in sink.machine_defaults.iter().filter(|key| !section.has(key)) {
-        section.report_missing(key, "");
+    for key in machine_keys(section, sink) {
+        if section.has(key) {
+            section.refuse_at(key, format_args!("`{key}` is not allowed; remove it"));
+        } else {
+            section.report_missing(key, "");
+        }
     }
 }
 

@@ -102,7 +102,8 @@ impl Builder<'_> {
         }
         if self.report.document.is_untrusted {
             tenant::check_machine_keys(&section, &entry.metadata);
-        } else if Author::current() != Author::Process && uses_machine_identity(&section, &entry.metadata) {
+        } else if Author::current().is_other_user() && tenant::machine_keys(&section, &entry.metadata).next().is_some()
+        {
             section.refuse_at("sink", format_args!("cannot use the machine's credentials: {}", Author::REFUSAL));
         }
         unreadable::skip_ca_file(&mut section);
@@ -273,8 +274,4 @@ fn accepted_kinds(section: &Section<'_>, selected: Option<&[(EventKind, &Span)]>
         section.report.record(Problem::new(ConfigErrorKind::Contradiction, span, message));
     }
     selected.iter().map(|(kind, _)| *kind).collect()
-}
-
-fn uses_machine_identity(section: &Section<'_>, sink: &tidegate_sink::Metadata) -> bool {
-    sink.machine_keys.iter().any(|key| section.has(key)) || sink.machine_defaults.iter().any(|key| !section.has(key))
 }

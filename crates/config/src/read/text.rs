@@ -34,7 +34,7 @@ fn read_variable(name: &str) -> Result<String, ReadError> {
     if !is_variable(name) {
         return Err(ReadError::new(ConfigErrorKind::InvalidValue, INVALID_NAME));
     }
-    if Author::current() != Author::Process {
+    if Author::current().is_other_user() {
         let message = format!("cannot read the environment variable {name}: {}", Author::REFUSAL);
         return Err(ReadError::new(ConfigErrorKind::InvalidValue, message));
     }

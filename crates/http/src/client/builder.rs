@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::client::conn::http1;
+use tidegate_base::author::Tenancy;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
-use tidegate_base::tenancy::Tenancy;
 
 use super::HttpTransport;
 use super::connector::Settings;

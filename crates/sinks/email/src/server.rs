@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use rustls::pki_types::ServerName;
-use tidegate_base::tenancy::Tenancy;
+use tidegate_base::author::Tenancy;
 use tidegate_http::internal::{CertificateHints, Resolver};
 use tidegate_http::tls;
 use tidegate_sink::{SinkError, SinkErrorKind};
