@@ -4,9 +4,11 @@ mod acknowledgements;
 mod alerts;
 mod blind_spots;
 mod catalog;
+mod closing;
 mod coverage;
 mod detectors;
 mod labels;
+mod observation;
 mod orphans;
 mod progress;
 mod readers;
@@ -31,8 +33,7 @@ use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
 use tidegate_event::internal::{
-    Audience, NodeAgent, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_permanent, is_replaced, saved,
-    with_saved,
+    Audience, NodeAgent, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_replaced, saved, with_saved,
 };
 use tidegate_event::{
     ClusterChange, ControlPlaneEvent, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource,
@@ -45,10 +46,9 @@ use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
-use self::detectors::{Detectors, Panic};
+use self::detectors::Detectors;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
-use self::readers::Provenance;
 use self::refusal_issue::RefusalIssue;
 use self::shard::Shard;
 pub(super) use self::shard::plain;
@@ -387,85 +387,6 @@ impl Issues {
         self.ledger.find(&self.own_key(key))
     }
 
-    /// Closes an issue about the router itself at once. `key` is without the shard.
-    pub(super) fn close_own(&mut self, key: IssueKey, cause: &str) -> Effects {
-        Effects::of_events(self.ledger.close(&self.own_key(key), cause, self.clock.now()))
-    }
-
-    /// Returns the open issues for which `cause` returns one.
-    pub(super) fn find_open(&self, cause: impl Fn(&IssueKey) -> Option<String>) -> Vec<(IssueKey, String)> {
-        let with_cause = |issue: &IssueEvent| cause(&issue.key).map(|cause| (issue.key.clone(), cause));
-        self.ledger.open().filter_map(with_cause).collect()
-    }
-
-    /// Closes issues at once, each with its cause.
-    pub(super) fn close(&mut self, issues: Vec<(IssueKey, String)>) -> Effects {
-        let now = self.clock.now();
-        Effects::of_events(issues.into_iter().filter_map(|(key, cause)| self.ledger.close(&key, &cause, now)))
-    }
-
-    /// Closes the issues that only stay open in case their problem returns.
-    pub(super) fn close_recovering(&mut self) -> Effects {
-        Effects::of_events(self.ledger.close_recovering(self.clock.now()))
-    }
-
-    /// Closes the recovering issues that the program has cleared.
-    pub(super) fn close_cleared(&mut self) -> Effects {
-        let is_raised = |key: &IssueKey| self.catalog.raised.contains(key.kind());
-        Effects::of_events(self.ledger.close_recovering_if(is_raised, self.clock.now()))
-    }
-
-    /// Returns whether the program has raised and cleared an issue.
-    pub(super) fn is_cleared(&self, key: &IssueKey) -> bool {
-        self.catalog.raised.contains(key.kind()) && self.ledger.find(key).is_none()
-    }
-
-    /// Removes issues from their detectors, so that only a new measurement opens them again.
-    fn forget_issues(&mut self, issues: &[IssueEvent]) {
-        self.call_detectors(None, |detector, _| {
-            let kind = Name::from(detector.kind());
-            for issue in issues.iter().filter(|issue| *issue.key.kind() == kind) {
-                detector.forget_issue(issue);
-            }
-        });
-    }
-
-    /// Closes issues for a person.
-    pub(super) fn close_stale(&mut self, issues: &[IssueEvent], author: &str) -> Effects {
-        self.forget_issues(issues);
-        let cause = |issue: &IssueEvent| {
-            if is_permanent(&issue.key) {
-                format!("Closed by {author}.")
-            } else {
-                format!(
-                    "Closed by {author}. The problem was not measured as gone. If it is measured again, a new issue opens."
-                )
-            }
-        };
-        self.close(issues.iter().map(|issue| (issue.key.clone(), cause(issue))).collect())
-    }
-
-    /// Shows open issues to their detectors. Their findings wait for the next step that applies findings.
-    pub(super) fn show_open_issues(&mut self, which: impl Fn(&IssueEvent) -> bool) {
-        let mut by_kind: BTreeMap<&str, Vec<&IssueEvent>> = BTreeMap::new();
-        for issue in self.ledger.open().filter(|issue| which(issue) && !self.ledger.is_closing(&issue.key)) {
-            by_kind.entry(issue.key.kind()).or_default().push(issue);
-        }
-        let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
-            for issue in by_kind.remove(detector.kind()).unwrap_or_default() {
-                detector.observe(&Signal::Event(Event::from(issue.clone())), findings);
-            }
-        });
-        self.report_panics(panics);
-    }
-
-    /// Applies the findings that wait, such as a panic in `Detector::status`.
-    pub(super) fn take_findings(&mut self) -> Effects {
-        let mut effects = Effects::default();
-        self.apply_findings(&mut effects);
-        effects
-    }
-
     /// Returns the status of each detector that has one.
     pub(super) fn rules(&mut self) -> BTreeMap<Name, RuleStatus> {
         let mut rules = BTreeMap::new();
@@ -501,77 +422,6 @@ impl Issues {
         let (attachments, is_replaced) = (saved(&key).clone(), is_replaced(&key));
         let own = with_saved(self.shard.key(key, &self.ledger), attachments);
         if is_replaced { as_replaced(own) } else { own }
-    }
-
-    /// Shows a signal and its ratios to the detectors.
-    fn observe(&mut self, signal: &Signal, ratios: &mut Vec<Sample>, effects: &mut Effects) {
-        self.observe_from(Provenance::default(), signal, ratios, effects);
-    }
-
-    /// Shows a signal and its ratios to the detectors that accept its provenance.
-    fn observe_from(
-        &mut self,
-        provenance: Provenance,
-        signal: &Signal,
-        ratios: &mut Vec<Sample>,
-        effects: &mut Effects,
-    ) {
-        self.readings.observe(signal);
-        if let Signal::Event(Event::Metric(sample)) = signal {
-            self.ledger.observe(sample);
-        }
-        self.call_detectors(Some((signal, provenance)), |detector, findings| detector.observe(signal, findings));
-        self.apply_findings(effects);
-        self.ratios.observe(signal, ratios);
-        for ratio in ratios {
-            self.readings.add(ratio);
-            self.observe_derived(ratio.clone(), provenance);
-            self.apply_findings(effects);
-        }
-    }
-
-    /// Shows a sample of the router to the detectors that name it.
-    fn observe_derived(&mut self, sample: Sample, provenance: Provenance) {
-        let (signal, provenance) = (Signal::from(sample), Provenance { is_derived: true, ..provenance });
-        self.call_detectors(Some((&signal, provenance)), |detector, findings| detector.observe(&signal, findings));
-    }
-
-    /// Calls the detectors that read `signal`, or else all.
-    fn call_detectors(
-        &mut self,
-        signal: Option<(&Signal, Provenance)>,
-        call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
-    ) {
-        let panics = self.detectors.call(signal, &mut self.findings, call);
-        self.report_panics(panics);
-    }
-
-    /// Opens an issue for each disabled detector, and marks its own issues as stale.
-    fn report_panics(&mut self, panics: Vec<Panic>) {
-        for panic in panics {
-            let now = self.clock.now();
-            self.coverage.set_failed(&panic.kind);
-            let (key, condition) = panic.report();
-            self.findings.push(Finding::new(self.own_key(key), condition, now));
-            self.findings.extend(panic.stale_issues(&self.ledger, now));
-        }
-    }
-
-    /// Turns the findings into events.
-    fn apply_findings(&mut self, effects: &mut Effects) {
-        if self.findings.is_empty() {
-            return;
-        }
-        // A cause must be known before its symptoms.
-        self.findings.sort_by_key(|finding| Ledger::is_symptom(finding.key.kind()));
-        for finding in std::mem::take(&mut self.findings) {
-            let (key, at) = (finding.key.clone(), finding.at);
-            if let Some(event) = self.ledger.apply(finding) {
-                effects.events.push(event);
-            } else {
-                effects.delayed.extend(self.ledger.delayed(&key, at));
-            }
-        }
     }
 
     /// Returns the change that saves the configured and the retired resources.

@@ -1,21 +1,20 @@
 //! The requests of a delivery: look up the alert, change it, and poll until the queued changes are applied.
 
+mod request;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use http::{Method, Request, Response};
+use http::Response;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-use tidegate_event::internal::is_without_text;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice, Severity};
-use tidegate_http::{Call, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
+use crate::fields;
 use crate::response::{ChangeResponse, ChangeStatus, Classifier, Lookup};
 use crate::service::Flavor;
-use crate::{fields, payload};
 
 /// The number of polls where a longer wait brings little: in a probe, for an alert that may be queued, and in Jira Service
 /// Management, which does not document status requests for the key of an integration.
@@ -430,53 +429,6 @@ impl<'a> Conversation<'a> {
         }
     }
 
-    fn creation(&self) -> Value {
-        let mut body = payload::create(self.issue, self.fields);
-        let responders = fields::responders(self.fields);
-        if !responders.is_empty() && !self.omits_responders {
-            body["responders"] = json!(responders);
-        }
-        body
-    }
-
-    fn closing(&self) -> Value {
-        if is_without_text(self.issue) {
-            return payload::close_without_note();
-        }
-        if self.issue.is_closed() {
-            return payload::close(self.issue);
-        }
-        let previous = self.prior.as_ref().and_then(|prior| prior.severity);
-        if previous.is_some_and(|previous| previous < self.issue.severity) {
-            return payload::replace(&format!("The severity has risen to {}.", self.issue.severity));
-        }
-        if self.issue.notice() == Some(Notice::HigherSeverity) {
-            return payload::replace("The group has a new critical alert, or one that has become more severe.");
-        }
-        payload::replace("The acknowledgement has ended.")
-    }
-
-    /// Returns the receipt for the next attempt, in case this one fails. Once the new alert is requested, a retry must not
-    /// close it again.
-    fn progress(&self) -> Option<Receipt> {
-        let receipt = match self.next {
-            Next::Change(Change::Create) => {
-                AlertReceipt { unconfirmed: true, creating: Some(self.issue.sequence), ..self.receipt() }
-            }
-            Next::Change(Change::Close) => AlertReceipt {
-                severity: self.prior.as_ref()?.severity,
-                unconfirmed: true,
-                acknowledged: self.acknowledged.and(Some(Acknowledged::Possibly)),
-                ..self.receipt()
-            },
-            Next::Change(Change::Acknowledge) => {
-                AlertReceipt { acknowledged: Some(Acknowledged::Possibly), ..self.receipt() }
-            }
-            _ => return None,
-        };
-        Receipt::new(&receipt).ok()
-    }
-
     /// Returns the reason if any change was rejected. It lists the parts of a partly applied update.
     fn rejection(&self) -> Option<Reason> {
         let names = |changes: Vec<Change>| changes.into_iter().map(Change::name).collect::<Vec<_>>().join(", ");
@@ -500,44 +452,6 @@ impl<'a> Conversation<'a> {
     fn wait(&mut self, wait: Duration) {
         self.after = wait;
         self.waited += wait;
-    }
-
-    /// Returns the next request and the wait before it.
-    pub(crate) fn step(&self) -> Result<Step, SinkError> {
-        Ok(Step::Send { after: self.after, request: self.request()? })
-    }
-
-    fn request(&self) -> Result<Request<Bytes>, SinkError> {
-        let issue = self.issue;
-        let alert = |rest: &str| format!("/v2/alerts/{}{rest}?identifierType=alias", self.alias);
-        let (method, path, body) = match self.next {
-            Next::Lookup(_) => (Method::GET, alert(""), None),
-            Next::Poll { index, .. } => {
-                let id = self.queued.get(index).map(|(_, id)| id.as_str()).unwrap_or_default();
-                (Method::GET, status_path(id), None)
-            }
-            Next::Change(Change::Create) => (Method::POST, "/v2/alerts".to_owned(), Some(self.creation())),
-            Next::Change(Change::Message) => {
-                (Method::PUT, alert("/message"), Some(json!({ "message": payload::message(issue) })))
-            }
-            Next::Change(Change::Description) => {
-                (Method::PUT, alert("/description"), Some(json!({ "description": payload::description(issue) })))
-            }
-            Next::Change(Change::Priority) => {
-                (Method::PUT, alert("/priority"), Some(json!({ "priority": fields::priority(issue, self.fields) })))
-            }
-            Next::Change(Change::Note) => (Method::POST, alert("/notes"), Some(payload::note(issue, self.fields))),
-            Next::Change(Change::Acknowledge) => {
-                (Method::POST, alert("/acknowledge"), self.acknowledgement.map(payload::acknowledge))
-            }
-            Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(self.closing())),
-        };
-        let call = Call::new(method, self.context.endpoint, &path);
-        let call = call.with_authorization("GenieKey", self.context.classifier.key).with_progress(self.progress());
-        match body {
-            Some(body) => call.with_json(&body).build(),
-            None => call.build(),
-        }
     }
 }
 
