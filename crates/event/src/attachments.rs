@@ -119,6 +119,13 @@ impl Circumstances {
     /// The end of the summary of a crash while the cluster has no leader.
     pub const NO_LEADER: &str = "; the cluster has no leader";
 
+    /// Returns an event without the remark that its cluster has no leader; `None` if it has none. That often lasts only
+    /// for an election, and a pager would keep it.
+    pub fn omit_no_leader(issue: &IssueEvent) -> Option<IssueEvent> {
+        let summary = issue.summary.strip_suffix(Self::NO_LEADER)?.to_owned();
+        Some(IssueEvent { summary, ..issue.clone() })
+    }
+
     /// Returns whether none of the facts applies.
     pub fn is_usual(&self) -> bool {
         *self == Self::default()
@@ -176,13 +183,6 @@ impl BeforeRemark {
             let (summary, cause, remedy) = (last.summary.clone(), last.cause.clone(), last.remedy.clone());
             Arc::new(Self { sequence: last.sequence, summary, cause, remedy })
         })
-    }
-
-    /// Returns an event without the remark that its cluster has no leader; `None` if it has none. That often lasts only
-    /// for an election, and a pager would keep it.
-    pub fn omit_no_leader(issue: &IssueEvent) -> Option<IssueEvent> {
-        let summary = issue.summary.strip_suffix(Circumstances::NO_LEADER)?.to_owned();
-        Some(IssueEvent { summary, ..issue.clone() })
     }
 
     /// Returns an event with the texts from before its remark; `None` if it has changed more than that.

@@ -81,6 +81,11 @@ pub fn host(node: &str) -> &str {
     }
 }
 
+/// Returns whether a node is named like a database node, `HOST:PORT`, and not like a machine or a pod.
+pub fn has_port(node: &str) -> bool {
+    host(node) != node
+}
+
 /// Returns the first label of the host in an address, or the whole IP address.
 pub fn short_host(address: &str) -> &str {
     let host = host(address).trim_matches(['[', ']']);

@@ -2,7 +2,7 @@
 
 use crate::IssueKey;
 use crate::kind::Kind;
-use crate::node_name::{host, short_host};
+use crate::node_name::{has_port, host, short_host};
 use crate::text;
 
 /// The fewest characters that remain of a node's name.
@@ -17,7 +17,7 @@ pub fn with_short_names(issue: &IssueKey, title: &str, limit: usize) -> String {
     let own = issue.resource().node.as_deref();
     let shorten = |word: &str| {
         let name = word.trim_end_matches([',', ';', ':']);
-        let is_node = host(name) != name || Some(name) == own;
+        let is_node = has_port(name) || Some(name) == own;
         if is_node { word.replacen(name, &without_domain(name), 1) } else { word.to_owned() }
     };
     let title = title.split(' ').map(shorten).collect::<Vec<_>>().join(" ");

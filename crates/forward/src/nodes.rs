@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent};
+use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent, has_port};
 use tidegate_event::{Resource, Sample, Signal, figure};
 
 use crate::reporter::MAX_PERIOD;
@@ -41,7 +41,8 @@ pub(crate) struct Expected {
 impl Expected {
     /// Returns whether a node may be a database node that another source monitors. Its issues must then stay open.
     fn may_be_polled(&self, node: &Resource) -> bool {
-        has_port(node) && self.monitored.as_ref().is_none_or(|all| all.iter().any(|one| one.covers(node)))
+        node.node.as_deref().is_some_and(has_port)
+            && self.monitored.as_ref().is_none_or(|all| all.iter().any(|one| one.covers(node)))
     }
 }
 
@@ -263,7 +264,9 @@ impl Nodes {
 impl Node {
     /// Returns whether it is a machine of Kubernetes. Any other name can be that of a database node, whose issues must stay open.
     fn is_machine(&self, resource: &Resource) -> bool {
-        self.is_in_kubernetes && resource.cluster.is_some() && resource.node.is_some() && !has_port(resource)
+        self.is_in_kubernetes
+            && resource.cluster.is_some()
+            && resource.node.as_deref().is_some_and(|node| !has_port(node))
     }
 
     fn is_silent(&self, now: i64) -> bool {
@@ -296,11 +299,6 @@ impl Node {
         let late = late.map(|at| format!("the agent's queue for log lines has been behind since {}", time(at)));
         self.problem.clone().or(late)
     }
-}
-
-/// Returns whether a node is named like a database node, `HOST:PORT`.
-fn has_port(node: &Resource) -> bool {
-    node.node.as_ref().is_some_and(|name| name.contains(':'))
 }
 
 /// Returns why the detectors cannot rely on the measurements of a node.

@@ -69,7 +69,11 @@ pub(crate) fn read_file(dir: &Path) -> Result<String, String> {
 /// Replaces the text of the file in the state folder `dir`.
 pub(crate) fn write_file(dir: &Path, text: &str) -> Result<(), String> {
     let written = IntegrationsFile::read(dir).unwrap_or_default().replace(dir, text);
-    written.map_err(|error| format!("cannot write {}: {error}", dir.join(FILE).display()))
+    written.map_err(|error| write_error(dir, &error))
+}
+
+fn write_error(dir: &Path, error: &std::io::Error) -> String {
+    format!("cannot write {}: {error}", dir.join(FILE).display())
 }
 
 /// Replaces the text of the file. A failure after the rename is undone, or the next reload would apply a refused change.
@@ -86,7 +90,7 @@ fn write_or_undo(
         let _ = replace(before);
     }
     let note = if is_changed() { "; the change could not be undone, and applies at the next reload" } else { "" };
-    Err(format!("cannot write {}: {error}{note}", dir.join(FILE).display()))
+    Err(write_error(dir, &error) + note)
 }
 
 /// The keys and values of an `[[integration]]` table.

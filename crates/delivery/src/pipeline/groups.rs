@@ -8,7 +8,7 @@ use foldhash::fast::FixedState;
 use slab::Slab;
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::BeforeRemark;
+use tidegate_event::internal::{BeforeRemark, Circumstances};
 use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
@@ -223,7 +223,7 @@ impl Groups {
             self.of_member.insert(issue.key.clone(), id);
             let restored = if self.is_pager {
                 let restored = BeforeRemark::restore(issue);
-                BeforeRemark::omit_no_leader(restored.as_ref().unwrap_or(issue)).or(restored)
+                Circumstances::omit_no_leader(restored.as_ref().unwrap_or(issue)).or(restored)
             } else {
                 None
             };

@@ -20,15 +20,12 @@ pub(crate) fn of(key: &IssueKey) -> Option<String> {
     }
     let start = Kind::of(key)?.title;
     let resource = key.resource();
-    if **key.kind() == *"source-unavailable" && resource.part.is_none() {
-        return Some("Delayed polls".to_owned());
-    }
-    if resource.is_empty() || **key.kind() == *"store-failing" {
-        let problem = [" of", " on", " in", " with"].iter().find_map(|preposition| start.strip_suffix(preposition));
-        return Some(problem.unwrap_or(start).to_owned());
-    }
-    if **key.kind() == *"memory-usage" && resource.part.as_deref() == Some(Heap::PART) {
-        return Some(format!("High heap usage on {}", resource.without_part()));
-    }
-    Some(format!("{start} {resource}"))
+    let problem = || [" of", " on", " in", " with"].iter().find_map(|word| start.strip_suffix(word)).unwrap_or(start);
+    Some(match (&**key.kind(), resource.part.as_deref()) {
+        ("source-unavailable", None) => "Delayed polls".to_owned(),
+        ("memory-usage", Some(Heap::PART)) => format!("High heap usage on {}", resource.without_part()),
+        ("store-failing", _) => problem().to_owned(),
+        _ if resource.is_empty() => problem().to_owned(),
+        _ => format!("{start} {resource}"),
+    })
 }

@@ -21,7 +21,9 @@ const ARCHIVE_TYPES: [&str; 5] =
 pub(super) const PLUGIN: Plugin = Plugin {
     kind: "archive-failing",
     severity: Severity::Error,
-    remedy: "Check the bucket of the archive, the node's credentials for it, and the network. The local disk is not at fault.",
+    remedy: || {
+        "Check the bucket of the archive, the node's credentials for it, and the network. The local disk is not at fault.".into()
+    },
     failure,
     retry,
     recovery,

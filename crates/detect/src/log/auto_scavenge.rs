@@ -2,21 +2,19 @@
 //!
 //! This is based on the server's source code, and has not been tested against a real server.
 
-use tidegate_event::{LogRecord, Severity};
+use tidegate_event::{LogRecord, Name, Severity};
 
 use super::plugin::{Failure, Plugin, Sign};
 use super::{LoggedIssue, is_interrupted, is_start};
+use crate::remedy::SCAVENGE_NEEDS;
 
-pub(super) const PLUGIN: Plugin = Plugin {
-    kind: "auto-scavenge-failed",
-    severity: Severity::Warning,
-    remedy: "Read the exception in the log, then restart the node. In a cluster, first run \
-             `tidegate health --ok-to-stop NODE`. Until the restart, start scavenges by hand. \
-             Each needs at least 1 GiB free on each node, and no running backup.",
-    failure,
-    retry: |_| None,
-    recovery,
-};
+pub(super) const PLUGIN: Plugin =
+    Plugin { kind: "auto-scavenge-failed", severity: Severity::Warning, remedy, failure, retry: |_| None, recovery };
+
+fn remedy() -> Name {
+    let restart = "Read the exception in the log, then restart the node. In a cluster, first run `tidegate health --ok-to-stop NODE`.";
+    format!("{restart} Until the restart, start scavenges by hand. Each {SCAVENGE_NEEDS}.").into()
+}
 
 fn failure(record: &LogRecord, _is_open: bool) -> Option<Failure> {
     let has_ended =

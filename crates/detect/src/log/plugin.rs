@@ -28,7 +28,7 @@ pub struct PluginFailure {
 pub(super) struct Plugin {
     pub(super) kind: &'static str,
     pub(super) severity: Severity,
-    pub(super) remedy: &'static str,
+    pub(super) remedy: fn() -> Name,
     /// Returns the failure that a line reports. The flag is whether the issue is open.
     pub(super) failure: fn(&LogRecord, bool) -> Option<Failure>,
     /// Returns the number of the retry that a line reports, from 0.
@@ -76,7 +76,7 @@ impl PluginFailure {
 
     fn new(plugin: &'static Plugin) -> Self {
         let nodes = Resources::new(plugin.kind, Duration::MAX, MAX_NODES);
-        Self { plugin, severity: plugin.severity, remedy: plugin.remedy.into(), nodes, first_retries: BTreeMap::new() }
+        Self { plugin, severity: plugin.severity, remedy: (plugin.remedy)(), nodes, first_retries: BTreeMap::new() }
     }
 
     fn line(&mut self, record: &LogRecord, findings: &mut Vec<Finding>) {

@@ -88,6 +88,7 @@ async fn rename_and_its_rollback_close_nothing_of_a_database_node_or_a_dead_mach
     for (name, agents, ended) in [
         ("m", polling(), &["orders", "typo"][..]),
         ("vm", polling(), &["orders", "typo"]),
+        ("rack:a", polling(), &["orders", "typo"]),
         ("listed", polling().with_nodes([node("listed")]), &["typo"]),
         ("db:2113", polling(), &["typo"]),
         ("db:2113", agents(), &[]),

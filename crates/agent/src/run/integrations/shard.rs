@@ -122,10 +122,7 @@ impl Integrations {
         let mut names = created.integrations.iter().map(|created| created.integration().name());
         match names.find(|name| is_configured(*name)) {
             Some(name) => Err(format!("the API has created an integration {name} too; rename the one in the file")),
-            None => file
-                .replace(dir, text)
-                .map(|()| true)
-                .map_err(|error| format!("cannot write {}: {error}", path.display())),
+            None => file.replace(dir, text).map(|()| true).map_err(|error| super::write_error(dir, &error)),
         }
     }
 }

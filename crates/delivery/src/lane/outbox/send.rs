@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{BeforeRemark, to_moved, to_plain, without_text};
+use tidegate_event::internal::{Circumstances, to_moved, to_plain, without_text};
 use tidegate_event::{Event, IssueEvent, Notice, Severity};
 use tidegate_sink::{Delivery, Keeps};
 
@@ -101,7 +101,7 @@ impl Outbox {
         let mut delivery = with_alert_identity(&self.entries[id], delivery);
         if self.profile.keeps() == Keeps::Alerts
             && let Event::Issue(issue) = &*delivery.event
-            && let Some(shortened) = BeforeRemark::omit_no_leader(issue)
+            && let Some(shortened) = Circumstances::omit_no_leader(issue)
         {
             delivery.event = Arc::new(shortened.into());
         }

@@ -1,6 +1,6 @@
 //! Sorts the nodes into those that need a node agent, and those that have left the cluster.
 
-use tidegate::event::internal::host;
+use tidegate::event::internal::has_port;
 use tidegate::event::{ClusterState, Name};
 
 pub(super) struct Members {
@@ -39,7 +39,7 @@ fn membership(state: &ClusterState, name: &Name) -> Membership {
     match state.nodes.iter().find(|node| node.name == *name) {
         Some(node) if node.is_alive() || node.is_read_only => Membership::Present,
         Some(_) if is_complete(state.voters().filter(|other| other.is_alive()).count()) => Membership::Former,
-        None if host(name) == &**name => Membership::None,
+        None if !has_port(name) => Membership::None,
         None if is_complete(state.voters().count()) => Membership::Former,
         Some(_) | None => Membership::Present,
     }
@@ -47,6 +47,7 @@ fn membership(state: &ClusterState, name: &Name) -> Membership {
 
 #[cfg(test)]
 mod tests {
+    use tidegate::event::internal::host;
     use tidegate::event::{ClusterSize, NodeState, Presence, SizeSource};
 
     use super::*;
