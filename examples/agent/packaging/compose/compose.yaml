@@ -17,7 +17,7 @@ services:
 
   tidegate:
     # Load the image of a release first. Otherwise Compose builds it, which takes 10 to 20 minutes.
-    image: ${TIDEGATE_IMAGE:-tidegate:0.1.6}
+    image: ${TIDEGATE_IMAGE:-tidegate:0.1.7}
     pull_policy: never
     build:
       context: ../../../..

@@ -120,7 +120,7 @@ spec:
         runAsUser: 10001
       containers:
         - name: tidegate
-          image: "tidegate:0.1.6"
+          image: "tidegate:0.1.7"
           args: ["run", "--config", "/etc/tidegate/tidegate.toml", "--watch-config"]
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
