@@ -20,6 +20,8 @@ pub(super) struct Part {
     pub(super) lost: Kinds,
     /// The time of a node's last list of volumes, or of the last list that had this volume.
     pub(super) listed_at: Option<i64>,
+    /// When a machine last had a log, or needed none.
+    log_seen_at: Option<i64>,
     /// The last figures of a node's server, with their time.
     pub(super) server: Option<Box<(ServerReport, i64)>>,
     /// The memory of a node in bytes.
@@ -70,6 +72,9 @@ impl Part {
 
     /// Records a report. Returns whether it differs from the last one.
     pub(super) fn set(&mut self, source: &Name, new: Entry) -> bool {
+        if new.is_of_log() && !new.supply.is_absent() {
+            self.log_seen_at = Some(new.reported_at);
+        }
         let Some(feed) = self.feeds.iter_mut().find(|feed| feed.source == *source) else {
             self.add_feed(Feed {
                 source: source.clone(),
@@ -107,6 +112,11 @@ impl Part {
 
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.feeds.iter().flat_map(|feed| &feed.entries)
+    }
+
+    /// Returns whether a machine has lost its log before `time`, or before the start.
+    pub(super) fn has_lost_log_before(&self, time: i64) -> bool {
+        !self.lost.is_empty() && self.log_seen_at.is_none_or(|seen| seen < time)
     }
 
     /// Returns when a source last measured the machine.

@@ -118,12 +118,14 @@ impl Scope {
     }
 
     /// Returns whether the other machines have a log for each running node. A log with a fault counts, because that is reported.
-    pub(super) fn has_enough_logs_without(&self, machine: &Resource, need: Need) -> bool {
+    pub(super) fn has_enough_logs_without(&self, machine: &Resource, need: Need, now: i64) -> bool {
         let is_log = |supply: &&Supply| !supply.is_absent() && supply.shortage() != Some(Shortage::NotApplicable);
         let others = self.parts.iter().filter(|(resource, _)| *resource != machine);
         let logs = others.filter_map(|(_, part)| part.supply(need)).filter(is_log).count();
-        let running = self.parts.values().filter(|part| !matches!(part.role, Role::Other | Role::Down)).count();
-        self.has_nodes() && logs >= running
+        // A node that is down may have taken this machine's log with it, but that cannot explain a loss from before.
+        let is_old_loss = self.parts.get(machine).is_some_and(|part| part.has_lost_log_before(now - SILENCE));
+        let needs_log = |part: &&Part| part.role != Role::Other && (part.role != Role::Down || is_old_loss);
+        self.has_nodes() && logs >= self.parts.values().filter(needs_log).count()
     }
 
     /// Ends the volumes, logs and machines that their sources no longer report.

@@ -197,7 +197,9 @@ impl CoverageTracker {
 
     /// Processes a supply that a source has sent.
     fn report(&mut self, resource: &Resource, need: Need, mut supply: Supply) {
-        if supply.is_absent() && self.scope(resource).is_some_and(|scope| scope.has_enough_logs_without(resource, need))
+        let now = self.elapsed;
+        if supply.is_absent()
+            && self.scope(resource).is_some_and(|scope| scope.has_enough_logs_without(resource, need, now))
         {
             supply = Shortage::NotApplicable.because("no database container runs on this machine", "");
         }

@@ -343,7 +343,13 @@ fn machine_without_a_container_log_counts_only_if_the_cluster_has_too_few_logs()
     assert_eq!(run.play(400, &[nodes(false), absent("m1"), has("m2", LOG), absent("m3")]), None, "a pod has stopped");
     let too_few = [nodes(true), absent("m1"), has("m2", LOG), absent("m3")];
     assert!(run.play(400, &too_few).unwrap().cause.contains("No log"));
+    let other_is_down = [nodes(false), absent("m1"), has("m2", LOG), absent("m3")];
+    assert!(run.play(400, &other_is_down).is_some(), "the log was lost before the node stopped");
+    run.restart("");
+    assert!(run.play(400, &other_is_down).is_some(), "also after a restart");
     assert_eq!(run.play(30, &[nodes(true), has("m1", LOG), has("m2", LOG), absent("m3")]), None);
+    run.play(40, &too_few);
+    assert_eq!(run.play(400, &other_is_down), None, "the gossip shows the stop after the loss of the log");
     let unreadable = [nodes(true), has("m1", LOG), has("m2", LOG), lacks("m3", LOG, Shortage::Missing)];
     assert!(run.play(400, &unreadable).is_some());
 

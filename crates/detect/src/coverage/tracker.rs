@@ -52,7 +52,7 @@ pub struct CoverageTracker {
     /// The resource of the last log line.
     pub(super) last_log: Resource,
     /// The milliseconds since the start, without steps of the clock and pauses of the program.
-    elapsed: i64,
+    pub(super) elapsed: i64,
     pub(super) last_tick: Option<DateTime<Utc>>,
     next_expiry: i64,
 }
