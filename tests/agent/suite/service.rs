@@ -67,9 +67,14 @@ impl Machine {
     }
 
     fn command(&self, user: u32, line: &str) -> Command {
+        self.command_with_groups(user, "--clear-groups", line)
+    }
+
+    /// `groups`: an option of `setpriv`.
+    fn command_with_groups(&self, user: u32, groups: &str, line: &str) -> Command {
         let script = format!(
             "mount -n --bind lib /var/lib; mount -n --bind \"$0\" /var/lib/program; mount -n --bind etc /etc; cd home
-             exec setpriv --reuid {user} --regid {user} --clear-groups /var/lib/program {line}"
+             exec setpriv --reuid {user} --regid {user} {groups} /var/lib/program {line}"
         );
         let mut command = Command::new("unshare");
         command.args(["--mount", "sh", "-ec", &script, env!("CARGO_BIN_EXE_tidegate")]).current_dir(self.path(""));
@@ -235,6 +240,29 @@ async fn agent_stays_root_if_the_owner_could_not_open_its_state() {
     let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
     assert!(!summary.contains("runs as the user"), "{summary}");
     assert_contains(&machine.run(ROOT, "status", 0), &["Sources:"]);
+    stop(agent);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn root_warns_before_it_creates_files_in_the_directory_of_another_user() {
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
+    machine.give("lib/tidegate", ANNA, 0o700);
+    let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
+    assert_contains(&summary, &["stays root", "its owner anna cannot open"]);
+    stop(agent);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn test_reads_the_secrets_with_the_groups_of_the_running_service() {
+    let heartbeat = "[heartbeat]\nurl = { file = 'url' }\n";
+    let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}{heartbeat}")) else { return };
+    machine.write("etc/tidegate/url", &ClosedPort::reserve().url(), 0o640);
+    chown(machine.path("etc/tidegate/url"), None, Some(950)).expect("changed");
+    let mut service = machine.command_with_groups(SERVICE, "--groups 949,950", &format!("run {FOR_SERVICE}"));
+    let (agent, _) = machine.start(&mut service).await;
+    assert!(!machine.run(ROOT, "test console", 0).contains("cannot read"));
+    chown(machine.path("etc/tidegate/url"), None, Some(951)).expect("changed");
+    assert_contains(&machine.run(ROOT, "test console", 1), &["cannot read /etc/tidegate/url"]);
     stop(agent);
 }
 

@@ -64,12 +64,16 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
 /// on purpose.
 fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> io::Result<()> {
     let (Some(dir), Starter::Other) = (dir, starter) else { return Ok(()) };
-    let Some(user) = user::of_state(dir).filter(|user| user.name() == service::USER) else { return Ok(()) };
-    if user.run(|| dir.exists()).unwrap_or(false) && user.switch()? {
-        let (user, dir) = (user.name(), dir.display());
-        let note =
-            format!("note: {PROGRAM} runs as the user {user}, who owns {dir}; to stay root, use a `state_dir` of root");
-        screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));
-    }
+    let Some(user) = user::of_state(dir) else { return Ok(()) };
+    let (name, path) = (user.name(), dir.display());
+    let note = if name == service::USER && user.run(|| dir.exists()).unwrap_or(false) && user.switch()? {
+        format!("note: {PROGRAM} runs as the user {name}, who owns {path}; to stay root, use a `state_dir` of root")
+    } else {
+        format!(
+            "warning: {PROGRAM} stays root, and creates files in {path} that its owner {name} cannot open; before an agent of that \
+             user starts there, give it those files with `chown -R`"
+        )
+    };
+    screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));
     Ok(())
 }

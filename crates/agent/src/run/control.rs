@@ -77,14 +77,15 @@ async fn connect(dir: &Path) -> std::io::Result<tokio::net::UnixStream> {
     tokio::net::UnixStream::connect(dir.pin(SOCKET)?.path()).await
 }
 
-/// Returns the user ID of the agent that runs in `dir`.
+/// Returns the user ID and the process ID of the agent that runs in `dir`.
 #[cfg(unix)]
-pub(crate) async fn user_of_agent(dir: &Path) -> Option<u32> {
-    Some(connect(dir).await.ok()?.peer_cred().ok()?.uid())
+pub(crate) async fn ids_of_agent(dir: &Path) -> Option<(u32, Option<i32>)> {
+    let agent = connect(dir).await.ok()?.peer_cred().ok()?;
+    Some((agent.uid(), agent.pid()))
 }
 
 #[cfg(not(unix))]
-pub(crate) async fn user_of_agent(_: &Path) -> Option<u32> {
+pub(crate) async fn ids_of_agent(_: &Path) -> Option<(u32, Option<i32>)> {
     None
 }
 

@@ -28,9 +28,9 @@ impl Configuration {
             return None;
         }
         if let Some(dir) = self.plan.storage().dir().filter(|dir| dir.exists()) {
-            // A drop-in file can set another user.
-            if let Some(id) = control::user_of_agent(dir).await {
-                return User::with_id(id);
+            // A drop-in file can set another user, and more groups.
+            if let Some((user, process)) = control::ids_of_agent(dir).await {
+                return User::of_process(user, process);
             }
             user::of_state(dir)?;
         }

@@ -34,7 +34,7 @@ pub(super) fn is_file_of_root(path: &Path) -> bool {
 
 impl User {
     /// Returns the user with this ID, who need not have an account.
-    pub(crate) fn with_id(id: u32) -> Option<Self> {
+    fn with_id(id: u32) -> Option<Self> {
         let id = Uid::from_raw(id);
         if id.is_root() || !Uid::effective().is_root() {
             return None;
@@ -45,6 +45,20 @@ impl User {
         };
         let groups = CString::new(name.clone()).ok().and_then(|name| getgrouplist(&name, gid).ok());
         Some(Self { name, id, group: gid, groups: groups.unwrap_or_else(|| vec![gid]) })
+    }
+
+    /// Returns the user with this ID, with the groups of one of its processes if those are visible.
+    pub(crate) fn of_process(id: u32, process: Option<i32>) -> Option<Self> {
+        let mut user = Self::with_id(id)?;
+        let status = process.and_then(|process| std::fs::read_to_string(format!("/proc/{process}/status")).ok());
+        let groups = |name| {
+            let line = status.as_ref()?.lines().find_map(|line| line.strip_prefix(name))?;
+            line.split_whitespace().map(|id| id.parse().ok().map(Gid::from_raw)).collect::<Option<Vec<_>>>()
+        };
+        if let (Some([group, ..]), Some(groups)) = (groups("Gid:").as_deref(), groups("Groups:")) {
+            (user.group, user.groups) = (*group, groups);
+        }
+        Some(user)
     }
 
     pub(crate) fn named(name: &str) -> Option<Self> {

@@ -16,7 +16,7 @@ pub(super) fn is_file_of_root(_: &Path) -> bool {
 }
 
 impl User {
-    pub(crate) fn with_id(_: u32) -> Option<Self> {
+    pub(crate) fn of_process(_: u32, _: Option<i32>) -> Option<Self> {
         None
     }
 
