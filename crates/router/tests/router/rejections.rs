@@ -103,6 +103,24 @@ async fn integration_can_deliver_while_it_rejects_only_some_alerts() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn accepted_close_does_not_show_that_a_service_accepts_alerts() {
+    let (world, sink, router) = start().await;
+    router.publish(world.level("old", 0.9)).await;
+    wait(1).await;
+    sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if !issue.is_closed())));
+    router.publish(world.level("new", 0.9)).await;
+    wait(30).await;
+    router.publish(world.level("old", 0.1)).await;
+    // Any success counts until the next attempt.
+    wait(60).await;
+    for second in 0..400 {
+        wait(1).await;
+        assert!(!router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver, "after {second} s");
+    }
+    assert_eq!(sink.accepted().len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_higher_severity_does_not_wait_for_a_rejected_event() {
     let (world, sink, router) = start().await;
     sink.next([Response::Reject; 2]);

@@ -6,6 +6,7 @@
 //! That verdict can be wrong, as when another event has taken the last of a quota. So a page is still retried afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use tidegate_sink::DeliveryId;
@@ -33,8 +34,8 @@ struct Rejection {
     is_next_plain: bool,
     /// The number of events that were accepted or under way before its first rejection.
     earlier: u64,
-    /// The first call after that rejection.
-    next_call: Ticket,
+    /// The call with that rejection, and those that started before it ended.
+    calls: Range<Ticket>,
     /// The most events that have waited together with it. A quota may let them pass one by one, so that many must pass.
     most_waiting: usize,
     waits: usize,
@@ -57,10 +58,11 @@ impl Rejections {
         self.waiting.contains(&entry) || self.letters.contains_key(&entry)
     }
 
-    /// Returns whether the service has accepted an event that was sent after the first rejection of an entry.
+    /// Returns whether the service has accepted an alert that was sent after the first rejection of an entry.
     pub(super) fn have_others_passed(&self, entry: usize, accepted: u64, last_accepted: Option<Ticket>) -> bool {
         // `earlier` can include events that were rejected too.
-        self.all.get(&entry).is_some_and(|it| accepted > it.earlier || last_accepted >= Some(it.next_call))
+        let first_call = |it: &Rejection| if accepted > it.earlier { it.calls.start } else { it.calls.end };
+        self.all.get(&entry).is_some_and(|it| last_accepted >= Some(first_call(it)))
     }
 
     /// Returns the dead letter of an entry that is still retried.
@@ -78,12 +80,12 @@ impl Rejections {
     }
 
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
-    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64, next_call: Ticket) -> AfterRejection {
+    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64, calls: Range<Ticket>) -> AfterRejection {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
         let rejection = self.all.entry(entry).or_insert(Rejection {
             is_next_plain: false,
             earlier,
-            next_call,
+            calls,
             most_waiting: 0,
             waits: 0,
         });

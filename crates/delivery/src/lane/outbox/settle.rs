@@ -27,6 +27,7 @@ pub(super) struct Ended {
     /// The queued event, without the notice that `delivery` may have.
     pub(super) waiting: Waiting,
     delivery: Delivery,
+    ticket: Ticket,
     at: DateTime<Utc>,
 }
 
@@ -50,13 +51,20 @@ impl Outbox {
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);
-        self.last_accepted = self.last_accepted.max((outcomes.accepted > 0).then_some(ticket));
+        // A service can reject every new alert, and still accept closes.
+        let is_alert = |((_, delivery), outcome): (&(_, Delivery), &Outcome)| {
+            matches!(outcome, Outcome::Accepted(_))
+                && !matches!(&*delivery.event, Event::Issue(issue) if issue.is_closed())
+        };
+        if deliveries.iter().zip(&outcomes.all).any(is_alert) {
+            self.last_accepted = self.last_accepted.max(Some(ticket));
+        }
         let postponement = Attempt::postponement(&outcomes.all);
         let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
         for ((id, delivery), outcome) in deliveries.into_iter().zip(outcomes.all) {
             earlier += u64::from(matches!(outcome, Outcome::Accepted(_)));
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
-            let ended = Ended { id, waiting, delivery, at: now };
+            let ended = Ended { id, waiting, delivery, ticket, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
             let is_response = ended.purpose() == Some(Purpose::ShowResponse);
             let is_move = ended.purpose() == Some(Purpose::Move);
@@ -230,7 +238,7 @@ impl Outbox {
 
     /// Returns the consequence of a rejection, and selects the episode for the next attempt.
     fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
-        let verdict = self.rejections.add(ended.id, earlier, gate.accepted(), Ticket(self.next_ticket));
+        let verdict = self.rejections.add(ended.id, earlier, gate.accepted(), ended.ticket..Ticket(self.next_ticket));
         let entry = &mut self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
         let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
