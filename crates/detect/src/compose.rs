@@ -121,11 +121,7 @@ impl Composer {
             Some(Comeback::WasBack) => "; the node has joined and stopped again",
             _ => "",
         };
-        let cluster = match saved.circumstances.has_leader {
-            Some(true) => "; the cluster has a leader",
-            Some(false) => Circumstances::NO_LEADER,
-            None => "",
-        };
+        let cluster = saved.circumstances.leader_line();
         let (summary, cause) =
             (title.unwrap_or_else(|| report.details.summary.clone() + node + cluster), format!("{cause}{notes}"));
         // 7. The paths of a machine that a pod measures.

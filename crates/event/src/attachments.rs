@@ -116,13 +116,21 @@ pub enum Comeback {
 }
 
 impl Circumstances {
-    /// The end of the summary of a crash while the cluster has no leader.
-    pub const NO_LEADER: &str = "; the cluster has no leader";
+    /// Returns the end of the summary of a crash, with the state of the cluster.
+    pub fn leader_line(self) -> &'static str {
+        match self.has_leader {
+            Some(true) => "; the cluster has a leader",
+            Some(false) => "; the cluster has no leader",
+            None => "",
+        }
+    }
 
-    /// Returns an event without the remark that its cluster has no leader; `None` if it has none. That often lasts only
-    /// for an election, and a pager would keep it.
-    pub fn omit_no_leader(issue: &IssueEvent) -> Option<IssueEvent> {
-        let summary = issue.summary.strip_suffix(Self::NO_LEADER)?.to_owned();
+    /// Returns an event without its [leader line](Self::leader_line); `None` if it has none. A pager would keep that line
+    /// after it has become false.
+    pub fn omit_leader_line(issue: &IssueEvent) -> Option<IssueEvent> {
+        let lines =
+            [true, false].map(|has_leader| Self { has_leader: Some(has_leader), ..Self::default() }.leader_line());
+        let summary = lines.iter().find_map(|line| issue.summary.strip_suffix(line))?.to_owned();
         Some(IssueEvent { summary, ..issue.clone() })
     }
 
@@ -153,6 +161,11 @@ impl Circumstances {
     /// Returns whether more than a remark has changed. The end of a borrowed remedy is a remark too.
     pub fn has_news_since(self, former: Self) -> bool {
         Self { lenders: self.lenders.max(former.lenders), ..self.with_remarks_of(former) } != former
+    }
+
+    /// Returns whether a node has failed again since a message reported it as back. That message lacks the steps before a start.
+    pub fn has_relapsed_since(self, received: Self) -> bool {
+        received.comeback == Some(Comeback::IsBack) && self.comeback != received.comeback
     }
 
     /// Sets them in a key.

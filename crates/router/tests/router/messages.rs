@@ -6,14 +6,14 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate_detect::{ClusterConsensus, Detector, IssueDetails, NodeFatal};
 use tidegate_event::{
-    ClusterState, ClusterViews, EventLoss, Fields, IssueKey, LogLevel, LogRecord, NodeState, NodeView, Presence,
-    Resource, Severity, View, ViewError, ViewErrorKind,
+    ClusterState, ClusterViews, EventLoss, Fields, IssueKey, LogLevel, LogRecord, MemberRole, NodeState, NodeView,
+    Presence, Resource, Severity, View, ViewError, ViewErrorKind,
 };
 use tidegate_router::{Integration, Mute, MuteMatcher, Recipients, Records, Route, RouteSettings, TimelineKind};
 use tidegate_sink::{Keeps, Profile};
 use tokio::time::Instant;
 
-use crate::acknowledgements::{timeline, with_settings};
+use crate::acknowledgements::{acknowledge, timeline, with_settings};
 use crate::alerts::last;
 use crate::mock_sink::MockSink;
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
@@ -134,6 +134,44 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
             [&pager, &group].iter().all(|sink| last(sink).cause.starts_with(&last(&chat).cause)),
             "restart {restart}"
         );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn pager_gets_the_end_of_a_comeback_only_if_it_has_got_the_comeback() {
+    for (is_acknowledged, logs_again) in [(true, true), (true, false), (false, false)] {
+        let world = World::new();
+        let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
+        let pager = MockSink::with(profile);
+        let router =
+            run(world.router().with_detector(node_fatal()).with_integration(integration("pager", &pager))).await;
+        let round = async |is_member: bool| {
+            let mut state = ClusterState::default();
+            state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
+            state.leaders.push(state.nodes[3].member.clone());
+            state.nodes[3].presence = Presence::Up;
+            if is_member {
+                (state.nodes[0].presence, state.nodes[0].role) = (Presence::Up, Some(MemberRole::Follower));
+            }
+            publish(&world, &router, state).await;
+            wait(30).await;
+        };
+        crash(&world, &router, NODES[0]).await;
+        for is_member in [false, true, true] {
+            round(is_member).await;
+        }
+        if is_acknowledged {
+            acknowledge(&world, &router, last(&pager).episode).await;
+            wait(1).await;
+            assert!(last(&pager).summary.ends_with("the node is back"), "{}", last(&pager).summary);
+        }
+        if logs_again {
+            crash(&world, &router, NODES[0]).await;
+        } else {
+            round(false).await;
+        }
+        assert!(!last(&pager).summary.contains("is back"), "{is_acknowledged} {logs_again}");
+        assert_eq!(pager.calls().len(), if is_acknowledged { 3 } else { 1 });
     }
 }
 
