@@ -104,7 +104,13 @@ impl TenantPipeline {
     }
 
     /// Gives the tenant's acknowledgement of an open issue, or with `None` ends it. An earlier acknowledgement stays.
-    pub fn respond(&mut self, issue: &IssueEvent, acknowledgement: Option<Acknowledgement>, now: DateTime<Utc>) {
+    /// Returns whether anything has changed.
+    pub fn respond(
+        &mut self,
+        issue: &IssueEvent,
+        acknowledgement: Option<Acknowledgement>,
+        now: DateTime<Utc>,
+    ) -> bool {
         let has_own = self.responses.0.get(&issue.episode).is_some_and(|last| last.acknowledgement.is_some());
         let is_change = match acknowledgement {
             Some(_) => self.view(issue).acknowledgement().is_none(),
@@ -114,6 +120,7 @@ impl TenantPipeline {
             self.set_response(self.responses.next(issue, acknowledgement, now));
             self.observe(issue);
         }
+        is_change
     }
 
     /// Ends the acknowledgements whose time is up, and forgets the responses to the closed episodes that are not needed.

@@ -370,8 +370,9 @@ impl Engine {
         self.follow_clock();
         let now = self.clocks.steady.now();
         let date = self.clocks.machine.now();
-        // First, so that the pipeline has seen each close while its mute was in effect.
+        // First, so that the pipeline has seen each close while its mute or a tenant's acknowledgement was in effect.
         self.mutes.end_resolved(self.issues.ledger(), date);
+        self.integrations.expire_tenants(self.issues.ledger(), self.is_takeover, date);
         if self.lease.is_required()
             && let Some(frozen_at) = self.freezes.tick(now)
         {
@@ -402,7 +403,6 @@ impl Engine {
         self.check_mutes();
         self.issue_counts.invalidate();
         self.storage.add_later(self.integrations.clean_up(now));
-        self.integrations.expire_tenants(self.issues.ledger(), self.is_takeover, date);
         self.storage.add_later(self.issues.take_unsaved_catalog());
         self.storage.add_later(self.history.take_review());
         self.storage.add_later(self.history.expire(|issue, episode| self.integrations.needs(issue, episode), date));

@@ -36,7 +36,7 @@ impl Engine {
             Request::Mute(change, reply) => self.request(reply, |engine| engine.change_mute(change)),
             Request::MuteEpisode(mute, reply) => self.request(reply, |engine| engine.mute_episode(&mute)),
             Request::Acknowledgement(episodes, change, tenant, reply) => {
-                self.request(reply, |engine| engine.acknowledge(&episodes, change, tenant.as_deref()));
+                self.request(reply, |engine| engine.acknowledge(&episodes, &change, tenant.as_deref()));
             }
             Request::CloseStale(episodes, author, reply) => {
                 self.request(reply, |engine| engine.close_stale(&episodes, &author));
@@ -159,7 +159,7 @@ impl Engine {
     fn acknowledge(
         &mut self,
         episodes: &Episodes,
-        change: AcknowledgementChange,
+        change: &AcknowledgementChange,
         tenant: Option<&str>,
     ) -> Result<Requested, RouterError> {
         let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
@@ -167,7 +167,7 @@ impl Engine {
         change.validate(self.clocks.machine.now())?;
         match tenant {
             Some(tenant) => self.acknowledge_for_tenant(tenant, &issues, change),
-            None => self.acknowledge_for_all(issues, &change),
+            None => self.acknowledge_for_all(issues, change),
         }
     }
 
@@ -192,19 +192,27 @@ impl Engine {
         &mut self,
         tenant: &str,
         issues: &[IssueEvent],
-        change: AcknowledgementChange,
+        change: &AcknowledgementChange,
     ) -> Result<Requested, RouterError> {
         let now = self.clocks.machine.now();
+        // Before its isolation, the tenant has acknowledged for everyone.
+        let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
+        let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
         let given = match change {
-            AcknowledgementChange::Give(given) => Some(self.issues.with_default_end(given, now)),
+            AcknowledgementChange::Give(given) => Some(self.issues.with_default_end(given.clone(), now)),
+            AcknowledgementChange::TakeBack(_) if !shared.is_empty() => {
+                self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+                self.integrations.respond(tenant, issues, None, now);
+                return self.acknowledge_for_all(shared, change);
+            }
             AcknowledgementChange::TakeBack(_) if issues.iter().all(|issue| issue.acknowledgement().is_some()) => {
                 return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_OPERATOR));
             }
             AcknowledgementChange::TakeBack(_) => None,
         };
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        self.integrations.respond(tenant, issues, given.as_ref(), now);
-        Ok(Requested::TenantAcknowledgement)
+        let changed = self.integrations.respond(tenant, issues, given.as_ref(), now);
+        Ok(Requested::TenantAcknowledgement(tenant.into(), if given.is_some() { changed } else { Vec::new() }))
     }
 
     fn close_stale(&mut self, episodes: &Episodes, author: &str) -> Result<Requested, RouterError> {
@@ -253,7 +261,14 @@ impl Engine {
                         .extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
                     self.apply(effects);
                 }
-                Requested::TenantAcknowledgement | Requested::Close => {}
+                Requested::TenantAcknowledgement(tenant, issues) => {
+                    let ledger = self.issues.ledger();
+                    let current =
+                        |issue: &IssueEvent| ledger.find(&issue.key).filter(|open| open.episode == issue.episode);
+                    let open: Vec<IssueEvent> = issues.iter().filter_map(current).cloned().collect();
+                    self.integrations.respond(&tenant, &open, None, self.clocks.machine.now());
+                }
+                Requested::Close => {}
             }
         }
     }

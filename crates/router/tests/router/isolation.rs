@@ -5,12 +5,13 @@ use std::time::Duration;
 use tidegate_base::Secret;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{EventKind, IssueKey, LogRecord, Resource, Severity};
-use tidegate_router::{Health, Hold, Integration, RouteSettings, RouterErrorKind, Subscription};
+use tidegate_router::{Health, Hold, Integration, Route, RouteSettings, RouterErrorKind, Subscription};
 use tidegate_sink::{Reply, ResponseAction, Sink, SinkErrorKind};
 use tidegate_store::Space;
 use tokio::time::Instant;
 
 use crate::acknowledgements::{acknowledge, timeline};
+use crate::alerts::{alert, ending, submit};
 use crate::listeners::{Channel, Mode, Service};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, run, settle, wait};
@@ -323,4 +324,68 @@ async fn a_renamed_tenant_closes_its_alerts() {
     router.handle.add(pager("bolt")).await.expect("added");
     wait(5).await;
     assert_eq!(timeline(&scene.pager, scene.start), ["0 open", "0 closed"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tenant_takes_back_its_acknowledgement_from_before_its_isolation() {
+    for is_operators_chat in [false, true] {
+        let scene = Scene::new();
+        let router = scene.run().await;
+        let shared = after(0).with_tenant_scope("acme").with_clusters(["acme"]);
+        let name = if is_operators_chat { "operator.chat" } else { "acme.chat" };
+        router.handle.remove("acme.chat").await.expect("removed");
+        router.handle.add(Integration::new(name, scene.chat.clone(), shared)).await.expect("added");
+        raise(&router, "acme", Severity::Critical).await;
+        let episode = scene.chat.episode();
+        scene.chat.click(episode, ResponseAction::Acknowledge).await;
+        let isolated = of_tenant("acme.chat", &scene.chat, after(0));
+        if is_operators_chat {
+            // A tenant can claim the name of any destination, and reach it with a listener of its own.
+            let chat = Channel::new("chat", &Service::new(Mode::Works), "guest");
+            router.handle.add(of_tenant("acme.chat", &chat, after(0))).await.expect("added");
+            wait(5).await;
+            assert!(matches!(chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Refused(_)));
+        } else {
+            router.handle.replace(isolated).await.expect("replaced");
+            wait(5).await;
+            assert!(matches!(scene.chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
+        }
+        wait(20 * 60).await;
+        let [_, pager, operator] = scene.timelines();
+        assert_eq!([pager, operator], if is_operators_chat { ["", ""] } else { ["10 open", "15 open"] });
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_acknowledgement_that_is_not_saved_stops_no_escalation() {
+    let scene = Scene::new();
+    let router = scene.run().await;
+    raise(&router, "acme", Severity::Critical).await;
+    scene.world.state.fail_saves(true);
+    assert!(!matches!(scene.chat.click(scene.chat.episode(), ResponseAction::Acknowledge).await, Reply::Saved(_)));
+    wait(11 * 60).await;
+    assert_eq!(scene.timelines()[1], "10 open");
+    scene.world.state.fail_saves(false);
+    wait(60).await;
+    assert!(scene.chat.service.open_alerts().await[0].acknowledgement.is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_acknowledged_time_of_a_grouped_alert_does_not_count_when_it_returns() {
+    let scene = Scene::new();
+    let router = run(scene.world.router()).await;
+    let grouped = after(0).with_route(Route::default().with_group_by(["alertname"]));
+    router.handle.add(of_tenant("acme.chat", &scene.chat, grouped)).await.expect("added");
+    router.handle.add(of_tenant("acme.pager", &scene.pager, after(10))).await.expect("added");
+    let fire = async || {
+        let lag = alert(&scene.world, "Lag", "a", "cluster=acme");
+        submit(&router, &[&ending(&scene.world, &lag, 25 * 60)]).await;
+    };
+    fire().await;
+    wait(2 * 60).await;
+    assert!(matches!(scene.chat.click(scene.chat.episode(), ResponseAction::Acknowledge).await, Reply::Saved(_)));
+    wait(25 * 60).await;
+    fire().await;
+    wait(10 * 60).await;
+    assert_eq!(scene.timelines()[1], "35 open");
 }

@@ -92,24 +92,32 @@ impl Integrations {
         party.into_iter().flat_map(Party::configured).collect()
     }
 
-    /// Gives or ends the acknowledgement of a tenant.
+    /// Gives or ends the acknowledgement of a tenant. Returns the issues that this has changed.
     pub(in crate::engine) fn respond(
         &mut self,
         tenant: &str,
         issues: &[IssueEvent],
         given: Option<&Acknowledgement>,
         now: DateTime<Utc>,
-    ) {
+    ) -> Vec<IssueEvent> {
         let tenant = TenantPipeline::id(tenant);
-        for issue in issues {
-            self.respond_as(&tenant, issue, given.cloned(), now);
-        }
+        issues.iter().filter(|issue| self.respond_as(&tenant, issue, given.cloned(), now)).cloned().collect()
+    }
+
+    /// Returns whether the ledger's acknowledgement of an issue comes from a destination of a tenant, and of no operator.
+    pub(in crate::engine) fn has_acknowledged_for_all(&self, tenant: &str, issue: &IssueEvent) -> bool {
+        let Some(origin) = issue.acknowledgement().and_then(|given| given.origin.as_ref()) else { return false };
+        let has_destination = |party: &Party| party.states().any(|state| state.alerts.destination() == origin);
+        self.all.tenant(&TenantPipeline::id(tenant)).is_some_and(has_destination)
+            && !has_destination(self.all.operator())
     }
 
     /// Ends the acknowledgements of all tenants, because the operator has taken them back.
     pub(in crate::engine) fn end_tenants_acknowledgements(&mut self, issues: &[IssueEvent], now: DateTime<Utc>) {
         for issue in issues {
-            self.all.concerned(&issue.key).iter().for_each(|tenant| self.respond_as(tenant, issue, None, now));
+            for tenant in self.all.concerned(&issue.key) {
+                self.respond_as(&tenant, issue, None, now);
+            }
         }
     }
 
@@ -119,10 +127,11 @@ impl Integrations {
         issue: &IssueEvent,
         given: Option<Acknowledgement>,
         now: DateTime<Utc>,
-    ) {
-        let Some(pipeline) = self.all.wake(tenant).and_then(|party| party.tenant.as_mut()) else { return };
-        pipeline.respond(issue, given, now);
+    ) -> bool {
+        let Some(pipeline) = self.all.wake(tenant).and_then(|party| party.tenant.as_mut()) else { return false };
+        let is_change = pipeline.respond(issue, given, now);
         self.all.follow(&issue.key, tenant);
+        is_change
     }
 
     /// Applies each tenant's acknowledgement of a stopped service to the `stalled` streams that its alert lists.

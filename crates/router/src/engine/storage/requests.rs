@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, Name};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -29,8 +29,8 @@ pub(crate) enum Requested {
     Mute(MuteChange),
     /// With the previous events of its issues. The new ones are sent after the save, like all events.
     Acknowledgement(Vec<IssueEvent>),
-    /// It is not undone, and applies once a save succeeds.
-    TenantAcknowledgement,
+    /// With the tenant, and the issues that it has newly acknowledged. The end of an acknowledgement is not undone.
+    TenantAcknowledgement(Name, Vec<IssueEvent>),
     /// It cannot be undone, because a closed episode never continues. Its events wait for a save that succeeds.
     Close,
 }
@@ -56,7 +56,7 @@ impl UnsavedRequests {
     pub(super) fn mute_changes(&self) -> impl Iterator<Item = &MuteChange> {
         self.0.iter().filter_map(|request| match &request.change {
             Requested::Mute(change) => Some(change),
-            Requested::Acknowledgement(_) | Requested::TenantAcknowledgement | Requested::Close => None,
+            Requested::Acknowledgement(_) | Requested::TenantAcknowledgement(..) | Requested::Close => None,
         })
     }
 
@@ -73,7 +73,7 @@ impl UnsavedRequests {
         }
         let refuse = |UnsavedRequest { change, reply, .. }| {
             let consequence = match change {
-                Requested::Mute(_) | Requested::Acknowledgement(_) | Requested::TenantAcknowledgement => MAY_APPLY,
+                Requested::Mute(_) | Requested::Acknowledgement(_) | Requested::TenantAcknowledgement(..) => MAY_APPLY,
                 Requested::Close => CLOSE_WAITS,
             };
             drop(reply.send(Err(not_saved(consequence, &fault.why))));
