@@ -163,9 +163,9 @@ impl Circumstances {
         Self { lenders: self.lenders.max(former.lenders), ..self.with_remarks_of(former) } != former
     }
 
-    /// Returns whether a node has failed again since a message reported it as back. That message lacks the steps before a start.
+    /// Returns whether a node has logged its problem again since a message reported it as back. That message lacks the steps before a start.
     pub fn has_relapsed_since(self, received: Self) -> bool {
-        received.comeback == Some(Comeback::IsBack) && self.comeback != received.comeback
+        received.comeback == Some(Comeback::IsBack) && self.comeback.is_none()
     }
 
     /// Sets them in a key.

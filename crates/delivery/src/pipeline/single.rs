@@ -124,9 +124,7 @@ impl Thread for Single {
 fn is_remark_for_pager(issue: &IssueEvent, progress: Progress<'_>, outbox: &Outbox) -> bool {
     let Some(before) = &saved(&issue.key).before_remark else { return false };
     let has_the_rest = (before.sequence..issue.sequence).contains(&progress.accepted_sequence());
-    let received = progress.received(issue).map(|received| received.circumstances).unwrap_or_default();
-    let is_remark = has_the_rest && !saved(&issue.key).circumstances.has_relapsed_since(received);
-    outbox.profile().keeps() == Keeps::Alerts && is_remark && !progress.is_replay()
+    outbox.profile().keeps() == Keeps::Alerts && has_the_rest && !progress.is_replay()
 }
 
 /// Returns whether an issue has recovered, but its event would be a first message, a rise or the end of an acknowledgement.

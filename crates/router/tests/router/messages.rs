@@ -138,8 +138,8 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pager_gets_the_end_of_a_comeback_only_if_it_has_got_the_comeback() {
-    for (is_acknowledged, logs_again) in [(true, true), (true, false), (false, false)] {
+async fn pager_that_shows_a_comeback_gets_the_next_crash_at_once_but_no_restart() {
+    for (is_acknowledged, logs_again) in [(true, true), (true, false), (false, true), (false, false)] {
         let world = World::new();
         let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
         let pager = MockSink::with(profile);
@@ -170,8 +170,9 @@ async fn pager_gets_the_end_of_a_comeback_only_if_it_has_got_the_comeback() {
         } else {
             round(false).await;
         }
-        assert!(!last(&pager).summary.contains("is back"), "{is_acknowledged} {logs_again}");
-        assert_eq!(pager.calls().len(), if is_acknowledged { 3 } else { 1 });
+        assert_eq!(last(&pager).summary.contains("is back"), is_acknowledged && !logs_again);
+        let edits = usize::from(is_acknowledged) + usize::from(is_acknowledged && logs_again);
+        assert_eq!(pager.calls().len(), 1 + edits, "{is_acknowledged} {logs_again}");
     }
 }
 
