@@ -70,7 +70,7 @@ pub(crate) struct Outbox {
     idle: BTreeSet<(DateTime<Utc>, usize)>,
     calls: BTreeMap<Ticket, Call>,
     next_ticket: u64,
-    /// The latest call in which the service has accepted an event other than a close.
+    /// The latest call in which the service has accepted a notification, or an alert that needs attention.
     last_accepted: Option<Ticket>,
     /// The duration of the last request, if a call has several.
     request_time: Duration,

@@ -6,7 +6,8 @@ use tidegate_router::{Integration, Policy, Route, RouteSettings, Subscription};
 use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::Space;
 
-use crate::alerts::{alert, submit};
+use crate::acknowledgements::acknowledge;
+use crate::alerts::{alert, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
@@ -103,21 +104,34 @@ async fn integration_can_deliver_while_it_rejects_only_some_alerts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn accepted_close_does_not_show_that_a_service_accepts_alerts() {
-    let (world, sink, router) = start().await;
-    router.publish(world.level("old", 0.9)).await;
-    wait(1).await;
-    sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if !issue.is_closed())));
-    router.publish(world.level("new", 0.9)).await;
-    wait(30).await;
-    router.publish(world.level("old", 0.1)).await;
-    // Any success counts until the next attempt.
-    wait(60).await;
-    for second in 0..400 {
-        wait(1).await;
-        assert!(!router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver, "after {second} s");
+async fn accepted_end_or_acknowledgement_does_not_show_that_a_service_accepts_alerts() {
+    for end in ["close", "recovery", "acknowledgement"] {
+        let (world, sink, router) = start().await;
+        // An issue that has returned waits before it closes.
+        for level in if end == "recovery" { &[0.9, 0.1, 0.9][..] } else { &[0.9] } {
+            router.publish(world.level("old", *level)).await;
+            wait(1).await;
+        }
+        let (episode, accepted) = (last(&sink).episode, sink.accepted().len());
+        sink.always(Response::RejectIf(
+            |event| matches!(event, Event::Issue(issue) if issue.key.resource().to_string().contains("new")),
+        ));
+        router.publish(world.level("new", 0.9)).await;
+        wait(30).await;
+        if end == "acknowledgement" {
+            acknowledge(&world, &router, episode).await;
+        } else {
+            router.publish(world.level("old", 0.1)).await;
+        }
+        // Any success counts until the next attempt.
+        wait(60).await;
+        assert_eq!(sink.accepted().len(), accepted + 1, "{end}");
+        for second in 0..200 {
+            wait(1).await;
+            let status = router.handle.snapshot().await.expect("it runs").integrations.remove(0);
+            assert!(!status.can_deliver, "{end} after {second} s");
+        }
     }
-    assert_eq!(sink.accepted().len(), 2);
 }
 
 #[tokio::test(start_paused = true)]

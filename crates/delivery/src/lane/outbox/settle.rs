@@ -51,10 +51,12 @@ impl Outbox {
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);
-        // A service can reject every new alert, and still accept closes.
+        // A service can reject every new alert, and still accept closes and acknowledgements. A recovery may need no request.
+        let is_handled =
+            |issue: &IssueEvent| issue.is_closed() || issue.waits_to_close() || issue.acknowledgement().is_some();
         let is_alert = |((_, delivery), outcome): (&(_, Delivery), &Outcome)| {
             matches!(outcome, Outcome::Accepted(_))
-                && !matches!(&*delivery.event, Event::Issue(issue) if issue.is_closed())
+                && !matches!(&*delivery.event, Event::Issue(issue) if is_handled(issue))
         };
         if deliveries.iter().zip(&outcomes.all).any(is_alert) {
             self.last_accepted = self.last_accepted.max(Some(ticket));
