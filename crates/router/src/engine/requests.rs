@@ -195,20 +195,25 @@ impl Engine {
         change: &AcknowledgementChange,
     ) -> Result<Requested, RouterError> {
         let now = self.clocks.machine.now();
-        // Before its isolation, the tenant has acknowledged for everyone.
-        let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
-        let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
         let given = match change {
             AcknowledgementChange::Give(given) => Some(self.issues.with_default_end(given.clone(), now)),
-            AcknowledgementChange::TakeBack(_) if !shared.is_empty() => {
-                self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-                self.integrations.respond(tenant, issues, None, now);
-                return self.acknowledge_for_all(shared, change);
+            AcknowledgementChange::TakeBack(_) => {
+                // Before its isolation, the tenant acknowledged for everyone. During a takeover, other users of its
+                // destination may still be added.
+                let is_shared = |issue: &&IssueEvent| {
+                    !self.is_takeover && self.integrations.has_acknowledged_for_all(tenant, issue)
+                };
+                let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
+                if !shared.is_empty() {
+                    let requested = self.acknowledge_for_all(shared, change)?;
+                    self.integrations.respond(tenant, issues, None, now);
+                    return Ok(requested);
+                }
+                if issues.iter().all(|issue| issue.acknowledgement().is_some()) {
+                    return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_OPERATOR));
+                }
+                None
             }
-            AcknowledgementChange::TakeBack(_) if issues.iter().all(|issue| issue.acknowledgement().is_some()) => {
-                return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_OPERATOR));
-            }
-            AcknowledgementChange::TakeBack(_) => None,
         };
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
         let changed = self.integrations.respond(tenant, issues, given.as_ref(), now);

@@ -331,6 +331,7 @@ async fn a_tenant_takes_back_its_acknowledgement_from_before_its_isolation() {
     for is_operators_chat in [false, true] {
         let scene = Scene::new();
         let router = scene.run().await;
+        router.handle.finish_restore().await.expect("it runs");
         let shared = after(0).with_tenant_scope("acme").with_clusters(["acme"]);
         let name = if is_operators_chat { "operator.chat" } else { "acme.chat" };
         router.handle.remove("acme.chat").await.expect("removed");

@@ -104,12 +104,12 @@ impl Integrations {
         issues.iter().filter(|issue| self.respond_as(&tenant, issue, given.cloned(), now)).cloned().collect()
     }
 
-    /// Returns whether the ledger's acknowledgement of an issue comes from a destination of a tenant, and of no operator.
+    /// Returns whether the ledger's acknowledgement of an issue comes from a destination that only this tenant uses.
     pub(in crate::engine) fn has_acknowledged_for_all(&self, tenant: &str, issue: &IssueEvent) -> bool {
         let Some(origin) = issue.acknowledgement().and_then(|given| given.origin.as_ref()) else { return false };
-        let has_destination = |party: &Party| party.states().any(|state| state.alerts.destination() == origin);
-        self.all.tenant(&TenantPipeline::id(tenant)).is_some_and(has_destination)
-            && !has_destination(self.all.operator())
+        let mut users = self.all.values().filter(|state| state.alerts.destination() == origin).peekable();
+        users.peek().is_some()
+            && users.all(|state| state.integration.subscription().isolated_tenant().is_some_and(|one| **one == *tenant))
     }
 
     /// Ends the acknowledgements of all tenants, because the operator has taken them back.
