@@ -248,7 +248,7 @@ async fn root_warns_before_it_creates_files_in_the_directory_of_another_user() {
     let Some(machine) = Machine::new(&format!("{FULL_MEMORY}{CONSOLE}")) else { return };
     machine.give("lib/tidegate", ANNA, 0o700);
     let (agent, summary) = machine.start(&mut machine.command(ROOT, &format!("run {FOR_SERVICE}"))).await;
-    assert_contains(&summary, &["stays root", "its owner anna cannot open"]);
+    assert_contains(&summary, &["stays root, so anna cannot open"]);
     stop(agent);
 }
 

@@ -70,8 +70,8 @@ fn switch_user(dir: Option<&Path>, starter: Starter, screen: &Screen) -> io::Res
         format!("note: {PROGRAM} runs as the user {name}, who owns {path}; to stay root, use a `state_dir` of root")
     } else {
         format!(
-            "warning: {PROGRAM} stays root, and creates files in {path} that its owner {name} cannot open; before an agent of that \
-             user starts there, give it those files with `chown -R`"
+            "warning: {PROGRAM} stays root, so {name} cannot open the files that it creates in {path}; before you start the agent as \
+             {name}, make that user their owner"
         )
     };
     screen.print(logging::report(Level::WARN, format!("{}\n", escape(&note))));
