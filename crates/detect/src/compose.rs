@@ -116,11 +116,8 @@ impl Composer {
             }
         };
         // 6. The state of the node and its cluster after a crash.
-        let node = match saved.circumstances.comeback {
-            Some(Comeback::IsBack) if report.phase == Phase::Present => "; the node is back",
-            Some(Comeback::WasBack) => "; the node has joined and stopped again",
-            _ => "",
-        };
+        let is_current = |comeback: &Comeback| *comeback == Comeback::WasBack || report.phase == Phase::Present;
+        let node = saved.circumstances.comeback.filter(is_current).map_or("", Comeback::line);
         let cluster = saved.circumstances.leader_line();
         let (summary, cause) =
             (title.unwrap_or_else(|| report.details.summary.clone() + node + cluster), format!("{cause}{notes}"));

@@ -115,23 +115,35 @@ pub enum Comeback {
     WasBack,
 }
 
+impl Comeback {
+    /// Returns the remark in the summary.
+    pub fn line(self) -> &'static str {
+        match self {
+            Self::IsBack => "; the node is back",
+            Self::WasBack => "; the node has joined and stopped again",
+        }
+    }
+}
+
+const HAS_LEADER: &str = "; the cluster has a leader";
+const HAS_NO_LEADER: &str = "; the cluster has no leader";
+
 impl Circumstances {
     /// Returns the end of the summary of a crash, with the state of the cluster.
     pub fn leader_line(self) -> &'static str {
         match self.has_leader {
-            Some(true) => "; the cluster has a leader",
-            Some(false) => "; the cluster has no leader",
+            Some(true) => HAS_LEADER,
+            Some(false) => HAS_NO_LEADER,
             None => "",
         }
     }
 
-    /// Returns an event without its [leader line](Self::leader_line); `None` if it has none. A pager would keep that line
-    /// after it has become false.
-    pub fn omit_leader_line(issue: &IssueEvent) -> Option<IssueEvent> {
-        let lines =
-            [true, false].map(|has_leader| Self { has_leader: Some(has_leader), ..Self::default() }.leader_line());
-        let summary = lines.iter().find_map(|line| issue.summary.strip_suffix(line))?.to_owned();
-        Some(IssueEvent { summary, ..issue.clone() })
+    /// Returns an event without the remarks at the end of its summary; `None` if it has none. A pager would keep them after
+    /// they have become false.
+    pub fn omit_remarks(issue: &IssueEvent) -> Option<IssueEvent> {
+        let last_first = [HAS_LEADER, HAS_NO_LEADER, Comeback::IsBack.line(), Comeback::WasBack.line()];
+        let summary = last_first.iter().fold(&*issue.summary, |rest, line| rest.strip_suffix(line).unwrap_or(rest));
+        (summary.len() < issue.summary.len()).then(|| IssueEvent { summary: summary.to_owned(), ..issue.clone() })
     }
 
     /// Returns whether none of the facts applies.
@@ -163,9 +175,9 @@ impl Circumstances {
         Self { lenders: self.lenders.max(former.lenders), ..self.with_remarks_of(former) } != former
     }
 
-    /// Returns whether a node has logged its problem again since a message reported it as back. That message lacks the steps before a start.
+    /// Returns whether a node has logged its problem again since a message about its comeback. That message lacks the steps before a start.
     pub fn has_relapsed_since(self, received: Self) -> bool {
-        received.comeback == Some(Comeback::IsBack) && self.comeback.is_none()
+        received.comeback.is_some() && self.comeback.is_none()
     }
 
     /// Sets them in a key.

@@ -223,7 +223,7 @@ impl Groups {
             self.of_member.insert(issue.key.clone(), id);
             let restored = if self.is_pager {
                 let restored = BeforeRemark::restore(issue);
-                Circumstances::omit_leader_line(restored.as_ref().unwrap_or(issue)).or(restored)
+                Circumstances::omit_remarks(restored.as_ref().unwrap_or(issue)).or(restored)
             } else {
                 None
             };

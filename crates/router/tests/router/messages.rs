@@ -138,8 +138,10 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pager_that_shows_a_comeback_gets_the_next_crash_at_once_but_no_restart() {
-    for (is_acknowledged, logs_again) in [(true, true), (true, false), (false, true), (false, false)] {
+async fn pager_with_the_remedy_of_a_comeback_gets_the_next_crash_at_once_but_no_restart() {
+    let both = [true, false];
+    let cases = both.into_iter().flat_map(|a| both.into_iter().flat_map(move |b| both.map(|c| (a, b, c))));
+    for (has_stopped, is_acknowledged, logs_again) in cases {
         let world = World::new();
         let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
         let pager = MockSink::with(profile);
@@ -160,19 +162,24 @@ async fn pager_that_shows_a_comeback_gets_the_next_crash_at_once_but_no_restart(
         for is_member in [false, true, true] {
             round(is_member).await;
         }
+        if has_stopped {
+            round(false).await;
+        }
+        let first = last(&pager);
         if is_acknowledged {
             acknowledge(&world, &router, last(&pager).episode).await;
             wait(1).await;
-            assert!(last(&pager).summary.ends_with("the node is back"), "{}", last(&pager).summary);
+            assert_eq!(last(&pager).summary, first.summary, "a pager would keep a remark that has become false");
         }
         if logs_again {
             crash(&world, &router, NODES[0]).await;
         } else {
             round(false).await;
         }
-        assert_eq!(last(&pager).summary.contains("is back"), is_acknowledged && !logs_again);
+        let case = format!("{has_stopped} {is_acknowledged} {logs_again}");
+        assert_eq!(last(&pager).remedy.contains("To prevent the next crash"), is_acknowledged && !logs_again, "{case}");
         let edits = usize::from(is_acknowledged) + usize::from(is_acknowledged && logs_again);
-        assert_eq!(pager.calls().len(), 1 + edits, "{is_acknowledged} {logs_again}");
+        assert_eq!(pager.calls().len(), 1 + edits, "{case}");
     }
 }
 

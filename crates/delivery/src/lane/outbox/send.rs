@@ -101,7 +101,7 @@ impl Outbox {
         let mut delivery = with_alert_identity(&self.entries[id], delivery);
         if self.profile.keeps() == Keeps::Alerts
             && let Event::Issue(issue) = &*delivery.event
-            && let Some(shortened) = Circumstances::omit_leader_line(issue)
+            && let Some(shortened) = Circumstances::omit_remarks(issue)
         {
             delivery.event = Arc::new(shortened.into());
         }
