@@ -115,6 +115,8 @@ pub(super) enum Relation {
     New,
     /// Shortly after another line, it only repeats that one.
     Repeat,
+    /// Like a repeat, and it also precedes a worse line. So an open issue keeps its title, as it keeps its severity.
+    Prelude,
     /// The process was already shutting down, so the cause of an open issue is the better one.
     Consequence,
 }
@@ -193,7 +195,11 @@ impl Outages {
         let is_no_worse = earlier.and_then(|issue| issue.details.as_ref()).is_none_or(|old| old.severity >= severity);
         let line = quote(record);
         let reason = format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default());
-        let new = IssueDetails::new(severity, format!("{}{}", problem.summary, on(&writer)))
+        let summary = match earlier.and_then(|issue| issue.details.as_ref()) {
+            Some(old) if problem.relation == Relation::Prelude => old.summary.clone(),
+            _ => format!("{}{}", problem.summary, on(&writer)),
+        };
+        let new = IssueDetails::new(severity, summary)
             .with_cause(format!("{} {line}", problem.cause))
             .with_remedy(remedy.for_cause(&writer, problem.remedy));
         let unresolved = earlier.filter(|issue| issue.returned.comeback.is_none());

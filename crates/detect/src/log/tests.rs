@@ -401,6 +401,7 @@ fn truncation_of_committed_events_is_critical_and_stays_it() {
     let findings = truncation(&[Line(0, "OFFLINE TRUNCATION IS NEEDED."), Line(0, committed), again]);
     let severities: Vec<_> = findings.iter().map(|finding| details(finding).severity).collect();
     assert_eq!(severities, [Severity::Error, Severity::Critical, Severity::Critical]);
+    assert_eq!(details(&findings[2]).summary, "Truncation of committed events on node a of cluster orders");
     let closes = [Line(0, committed), Line(30, "x"), Line(600, "x")];
     assert_eq!(verdicts(&truncation(&closes)), ["0 met", "600 cleared"]);
 }

@@ -68,7 +68,7 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    let relation = if severity == Severity::Error { Relation::Repeat } else { Relation::New };
+    let relation = if severity == Severity::Error { Relation::Prelude } else { Relation::New };
     let is_online = record.message.contains("ONLINE TRUNCATION");
     let aftermath = if is_online { Some(Aftermath::DeletedTail) } else { Some(aftermath(cause)) };
     Some(Problem { severity, summary, cause, remedy: None, aftermath, relation })
