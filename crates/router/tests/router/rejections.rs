@@ -131,6 +131,12 @@ async fn accepted_end_or_acknowledgement_does_not_show_that_a_service_accepts_al
             let status = router.handle.snapshot().await.expect("it runs").integrations.remove(0);
             assert!(!status.can_deliver, "{end} after {second} s");
         }
+        router.publish(world.level("good", 0.9)).await;
+        for second in 0..600 {
+            wait(1).await;
+            let status = router.handle.snapshot().await.expect("it runs").integrations.remove(0);
+            assert!(status.can_deliver, "{end}, and {second} s after an accepted alert");
+        }
     }
 }
 

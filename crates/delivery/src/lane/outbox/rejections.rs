@@ -25,8 +25,16 @@ pub(super) struct Rejections {
     all: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
     waiting: BTreeSet<usize>,
-    /// The dead letters of the pages that are still retried, with the number of their waits.
-    letters: BTreeMap<usize, (DeliveryId, u32)>,
+    /// The pages that are dead letters, and are still retried.
+    letters: BTreeMap<usize, KeptPage>,
+}
+
+#[derive(Debug)]
+struct KeptPage {
+    letter: DeliveryId,
+    waits: u32,
+    /// The first call after its last rejection.
+    next_call: Ticket,
 }
 
 #[derive(Debug)]
@@ -67,21 +75,23 @@ impl Rejections {
 
     /// Returns the dead letter of an entry that is still retried.
     pub(super) fn letter(&self, entry: usize) -> Option<DeliveryId> {
-        self.letters.get(&entry).map(|(letter, _)| *letter)
+        self.letters.get(&entry).map(|page| page.letter)
     }
 
     /// Keeps a page although it is the dead letter `letter`. Returns its wait.
-    pub(super) fn keep_page(&mut self, entry: usize, letter: DeliveryId) -> Duration {
+    pub(super) fn keep_page(&mut self, entry: usize, letter: DeliveryId, next_call: Ticket) -> Duration {
         self.waiting.remove(&entry);
         self.all.remove(&entry);
-        let (_, waits) = self.letters.entry(entry).or_insert((letter, 0));
-        *waits = waits.saturating_add(1);
-        LONGEST_WAIT.saturating_mul(*waits).min(LONGEST_PAGE_WAIT)
+        let page = self.letters.entry(entry).or_insert(KeptPage { letter, waits: 0, next_call });
+        (page.waits, page.next_call) = (page.waits.saturating_add(1), next_call);
+        LONGEST_WAIT.saturating_mul(page.waits).min(LONGEST_PAGE_WAIT)
     }
 
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
     pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64, calls: Range<Ticket>) -> AfterRejection {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
+        // An alert that has passed during the wait of a page counts too.
+        let calls = self.letters.get(&entry).map_or(calls, |page| page.next_call..page.next_call);
         let rejection = self.all.entry(entry).or_insert(Rejection {
             is_next_plain: false,
             earlier,

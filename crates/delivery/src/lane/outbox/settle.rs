@@ -274,8 +274,9 @@ impl Outbox {
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.responded(ended, None),
             Some(purpose) if keeps_pages && (purpose.notifies() || closes_incident) => {
+                let wait = self.rejections.keep_page(ended.id, letter.id, Ticket(self.next_ticket));
                 let entry = &mut self.entries[ended.id];
-                entry.not_before = Some(later(ended.at, self.rejections.keep_page(ended.id, letter.id)));
+                entry.not_before = Some(later(ended.at, wait));
                 entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
             }
             Some(Purpose::Close) => {
