@@ -450,6 +450,12 @@ impl Ledger {
         self.open.get(key).map(|entry| &entry.last)
     }
 
+    /// Like [`find`](Self::find), but only while `episode` is the open one.
+    #[doc(hidden)]
+    pub fn find_episode(&self, key: &IssueKey, episode: EpisodeId) -> Option<&IssueEvent> {
+        self.find(key).filter(|open| open.episode == episode)
+    }
+
     /// Composes an open issue from its report. Returns the update, or stores it for later.
     fn update(&mut self, key: &IssueKey, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get(key)?;

@@ -134,7 +134,7 @@ impl TenantPipeline {
         let (mut expired, mut ended) = (Vec::new(), Vec::new());
         for Response { issue, episode, acknowledgement, .. } in self.responses.0.values() {
             let until = acknowledgement.as_ref().and_then(|given| given.until);
-            match ledger.find(issue).filter(|open| open.episode == *episode) {
+            match ledger.find_episode(issue, *episode) {
                 Some(open) if until.is_some_and(|until| until <= now) && !open.waits_to_close() => expired.push(open),
                 None if !is_needed(issue, *episode) => ended.push(*episode),
                 Some(_) | None => {}

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tidegate_delivery::{OpenDeliveries, with_listed};
 use tidegate_detect::Ledger;
-use tidegate_event::{IssueEvent, Name};
+use tidegate_event::{Acknowledgement, IssueEvent, Name};
 use tokio::sync::mpsc;
 
 use super::Engine;
@@ -17,7 +17,8 @@ use crate::{RouterError, RouterErrorKind, Snapshot};
 
 const NOT_STALE: &str =
     "the issue is not stale, and closes when its problem ends; to stop its alerts until then, mute it";
-const OF_OPERATOR: &str = "the operator has acknowledged this alert, and only the operator can take that back";
+const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
+const STILL_STARTING: &str = "the alert stays acknowledged, because the service is still starting; try again later";
 
 impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
@@ -165,9 +166,10 @@ impl Engine {
         let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
         let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.party(tenant));
         change.validate(self.clocks.machine.now())?;
-        match tenant {
-            Some(tenant) => self.acknowledge_for_tenant(tenant, &issues, change),
-            None => self.acknowledge_for_all(issues, change),
+        match (tenant, change) {
+            (None, _) => self.acknowledge_for_all(issues, change),
+            (Some(tenant), AcknowledgementChange::Give(given)) => self.acknowledge_for_tenant(tenant, &issues, given),
+            (Some(tenant), AcknowledgementChange::TakeBack(_)) => self.take_back_for_tenant(tenant, &issues, change),
         }
     }
 
@@ -192,32 +194,37 @@ impl Engine {
         &mut self,
         tenant: &str,
         issues: &[IssueEvent],
+        given: &Acknowledgement,
+    ) -> Result<Requested, RouterError> {
+        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+        let now = self.clocks.machine.now();
+        let given = self.issues.with_default_end(given.clone(), now);
+        let changed = self.integrations.respond(tenant, issues, Some(&given), now);
+        Ok(Requested::TenantAcknowledgement(tenant.into(), changed))
+    }
+
+    fn take_back_for_tenant(
+        &mut self,
+        tenant: &str,
+        issues: &[IssueEvent],
         change: &AcknowledgementChange,
     ) -> Result<Requested, RouterError> {
-        let now = self.clocks.machine.now();
-        let given = match change {
-            AcknowledgementChange::Give(given) => Some(self.issues.with_default_end(given.clone(), now)),
-            AcknowledgementChange::TakeBack(_) => {
-                // Before its isolation, the tenant acknowledged for everyone. During a takeover, other users of its
-                // destination may still be added.
-                let is_shared = |issue: &&IssueEvent| {
-                    !self.is_takeover && self.integrations.has_acknowledged_for_all(tenant, issue)
-                };
-                let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
-                if !shared.is_empty() {
-                    let requested = self.acknowledge_for_all(shared, change)?;
-                    self.integrations.respond(tenant, issues, None, now);
-                    return Ok(requested);
-                }
-                if issues.iter().all(|issue| issue.acknowledgement().is_some()) {
-                    return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_OPERATOR));
-                }
-                None
+        let refusal = |why| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, why));
+        // Before its isolation, the tenant acknowledged for everyone.
+        let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
+        let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
+        let requested = match shared[..] {
+            [] if issues.iter().all(|issue| issue.acknowledgement().is_some()) => return refusal(OF_OPERATOR),
+            [] => {
+                self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+                Requested::TenantAcknowledgement(tenant.into(), Vec::new())
             }
+            // Other users of its destination may still be added.
+            [_, ..] if self.is_takeover => return refusal(STILL_STARTING),
+            [_, ..] => self.acknowledge_for_all(shared, change)?,
         };
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        let changed = self.integrations.respond(tenant, issues, given.as_ref(), now);
-        Ok(Requested::TenantAcknowledgement(tenant.into(), if given.is_some() { changed } else { Vec::new() }))
+        self.integrations.respond(tenant, issues, None, self.clocks.machine.now());
+        Ok(requested)
     }
 
     fn close_stale(&mut self, episodes: &Episodes, author: &str) -> Result<Requested, RouterError> {
@@ -268,8 +275,7 @@ impl Engine {
                 }
                 Requested::TenantAcknowledgement(tenant, issues) => {
                     let ledger = self.issues.ledger();
-                    let current =
-                        |issue: &IssueEvent| ledger.find(&issue.key).filter(|open| open.episode == issue.episode);
+                    let current = |issue: &IssueEvent| ledger.find_episode(&issue.key, issue.episode);
                     let open: Vec<IssueEvent> = issues.iter().filter_map(current).cloned().collect();
                     self.integrations.respond(&tenant, &open, None, self.clocks.machine.now());
                 }

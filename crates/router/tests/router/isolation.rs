@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::IssueDetails;
-use tidegate_event::{EventKind, IssueKey, LogRecord, Resource, Severity};
+use tidegate_event::{EpisodeId, EventKind, IssueKey, LogRecord, Resource, Severity};
 use tidegate_router::{Health, Hold, Integration, Route, RouteSettings, RouterErrorKind, Subscription};
 use tidegate_sink::{Reply, ResponseAction, Sink, SinkErrorKind};
 use tidegate_store::Space;
@@ -326,35 +326,48 @@ async fn a_renamed_tenant_closes_its_alerts() {
     assert_eq!(timeline(&scene.pager, scene.start), ["0 open", "0 closed"]);
 }
 
+/// Acknowledges an outage for everyone, in a chat that is not isolated.
+async fn acknowledge_in_shared_chat(scene: &Scene, router: &Running, name: &str) -> EpisodeId {
+    let shared = after(0).with_tenant_scope("acme").with_clusters(["acme"]);
+    router.handle.remove("acme.chat").await.expect("removed");
+    router.handle.add(Integration::new(name, scene.chat.clone(), shared)).await.expect("added");
+    raise(router, "acme", Severity::Critical).await;
+    let episode = scene.chat.episode();
+    scene.chat.click(episode, ResponseAction::Acknowledge).await;
+    episode
+}
+
 #[tokio::test(start_paused = true)]
-async fn a_tenant_takes_back_its_acknowledgement_from_before_its_isolation() {
-    for is_operators_chat in [false, true] {
-        let scene = Scene::new();
-        let router = scene.run().await;
-        router.handle.finish_restore().await.expect("it runs");
-        let shared = after(0).with_tenant_scope("acme").with_clusters(["acme"]);
-        let name = if is_operators_chat { "operator.chat" } else { "acme.chat" };
-        router.handle.remove("acme.chat").await.expect("removed");
-        router.handle.add(Integration::new(name, scene.chat.clone(), shared)).await.expect("added");
-        raise(&router, "acme", Severity::Critical).await;
-        let episode = scene.chat.episode();
-        scene.chat.click(episode, ResponseAction::Acknowledge).await;
-        let isolated = of_tenant("acme.chat", &scene.chat, after(0));
-        if is_operators_chat {
-            // A tenant can claim the name of any destination, and reach it with a listener of its own.
-            let chat = Channel::new("chat", &Service::new(Mode::Works), "guest");
-            router.handle.add(of_tenant("acme.chat", &chat, after(0))).await.expect("added");
-            wait(5).await;
-            assert!(matches!(chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Refused(_)));
-        } else {
-            router.handle.replace(isolated).await.expect("replaced");
-            wait(5).await;
-            assert!(matches!(scene.chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
-        }
-        wait(20 * 60).await;
-        let [_, pager, operator] = scene.timelines();
-        assert_eq!([pager, operator], if is_operators_chat { ["", ""] } else { ["10 open", "15 open"] });
-    }
+async fn a_tenant_takes_back_its_acknowledgement_from_before_its_isolation_once_the_restore_has_ended() {
+    let scene = Scene::new();
+    let router = scene.run().await;
+    let episode = acknowledge_in_shared_chat(&scene, &router, "acme.chat").await;
+    // The restore waits for this integration.
+    router.handle.add(of_tenant("other.pager", &MockSink::new("other"), after(0))).await.expect("added");
+    router.stop().await;
+    let router = scene.run().await;
+    wait(5).await;
+    let early = scene.chat.click(episode, ResponseAction::Unacknowledge).await;
+    assert!(matches!(&early, Reply::Refused(why) if why.contains("try again later")), "{early:?}");
+    router.handle.finish_restore().await.expect("it runs");
+    assert!(matches!(scene.chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
+    wait(20 * 60).await;
+    assert_eq!(scene.timelines()[1..], ["10 open", "15 open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tenant_takes_back_no_acknowledgement_from_a_destination_that_the_operator_uses() {
+    let scene = Scene::new();
+    let router = scene.run().await;
+    let episode = acknowledge_in_shared_chat(&scene, &router, "operator.chat").await;
+    // A tenant can claim the name of any destination, and reach it with a listener of its own.
+    let chat = Channel::new("chat", &Service::new(Mode::Works), "guest");
+    router.handle.add(of_tenant("acme.chat", &chat, after(0))).await.expect("added");
+    wait(5).await;
+    let reply = chat.click(episode, ResponseAction::Unacknowledge).await;
+    assert!(matches!(&reply, Reply::Refused(why) if why.contains("only the operator")), "{reply:?}");
+    wait(20 * 60).await;
+    assert_eq!(scene.timelines()[1..], ["", ""]);
 }
 
 #[tokio::test(start_paused = true)]

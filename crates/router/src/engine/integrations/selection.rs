@@ -88,7 +88,7 @@ impl Integrations {
         ledger: &'a Ledger,
     ) -> impl Iterator<Item = &'a IssueEvent> {
         let members = self.all.values().flat_map(move |state| state.pipeline.members(group));
-        members.filter_map(|member| ledger.find(&member.key).filter(|issue| issue.episode == member.episode))
+        members.filter_map(|member| ledger.find_episode(&member.key, member.episode))
     }
 
     /// Returns the open members that the destination shows for a group, unless they are more severe than shown.

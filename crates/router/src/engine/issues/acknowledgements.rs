@@ -94,7 +94,7 @@ impl Issues {
         let now = self.clock.now();
         let mut effects = Effects::default();
         for before in before {
-            let Some(issue) = self.ledger.find(&before.key).filter(|issue| issue.episode == before.episode) else {
+            let Some(issue) = self.ledger.find_episode(&before.key, before.episode) else {
                 continue;
             };
             let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
