@@ -32,6 +32,16 @@ pub(super) fn is_file_of_root(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|file| !file.is_dir() && !file.is_symlink() && file.uid() == 0)
 }
 
+/// Returns the primary group and the other groups of a process.
+fn groups_of(process: i32) -> Option<(Gid, Vec<Gid>)> {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let groups = |name| {
+        let line = status.lines().find_map(|line| line.strip_prefix(name))?;
+        line.split_whitespace().map(|id| id.parse().ok().map(Gid::from_raw)).collect::<Option<Vec<_>>>()
+    };
+    Some((*groups("Gid:")?.first()?, groups("Groups:")?))
+}
+
 impl User {
     /// Returns the user with this ID, who need not have an account.
     fn with_id(id: u32) -> Option<Self> {
@@ -50,13 +60,8 @@ impl User {
     /// Returns the user with this ID, with the groups of one of its processes if those are visible.
     pub(crate) fn of_process(id: u32, process: Option<i32>) -> Option<Self> {
         let mut user = Self::with_id(id)?;
-        let status = process.and_then(|process| std::fs::read_to_string(format!("/proc/{process}/status")).ok());
-        let groups = |name| {
-            let line = status.as_ref()?.lines().find_map(|line| line.strip_prefix(name))?;
-            line.split_whitespace().map(|id| id.parse().ok().map(Gid::from_raw)).collect::<Option<Vec<_>>>()
-        };
-        if let (Some([group, ..]), Some(groups)) = (groups("Gid:").as_deref(), groups("Groups:")) {
-            (user.group, user.groups) = (*group, groups);
+        if let Some(groups) = process.and_then(groups_of) {
+            (user.group, user.groups) = groups;
         }
         Some(user)
     }
@@ -129,5 +134,18 @@ impl Drop for Rights {
         if let Err(error) = seteuid(Uid::from_raw(0)).and_then(|()| setegid(*group)).and_then(|()| setgroups(groups)) {
             tracing::warn!(%error, "cannot take the rights of root again");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_are_known_only_for_a_visible_process() {
+        let own = (unistd::getgid(), getgroups().expect("readable"));
+        assert_eq!(groups_of(std::process::id().cast_signed()), Some(own));
+        // A socket reports this ID for a peer in another PID namespace.
+        assert_eq!(groups_of(0), None);
     }
 }

@@ -1,7 +1,7 @@
 //! The commands in remedies for a cluster that runs in Kubernetes.
 
 use tidegate_event::IssueKey;
-use tidegate_event::internal::{Pod, nodes};
+use tidegate_event::internal::{Pod, has_port, nodes};
 use tidegate_event::text::spans;
 
 use super::commands::CURL;
@@ -39,7 +39,7 @@ fn pods(issue: &IssueKey) -> Option<Vec<Pod<'_>>> {
 /// Returns a remedy whose commands about a volume run in the pod of the issue.
 pub(super) fn with_volume_commands(issue: &IssueKey, remedy: String) -> String {
     // A name without a port or a namespace is that of a machine.
-    let node = issue.resource().node.as_deref().filter(|node| node.contains([':', '/']));
+    let node = issue.resource().node.as_deref().filter(|node| has_port(node) || node.contains('/'));
     let Some(pod) = node.and_then(Pod::of) else { return remedy };
     if !remedy.contains("`du ") && !remedy.contains("`df ") {
         return remedy;
