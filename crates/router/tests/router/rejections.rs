@@ -7,7 +7,7 @@ use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::Space;
 
 use crate::acknowledgements::acknowledge;
-use crate::alerts::{alert, last, submit};
+use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
@@ -282,4 +282,45 @@ async fn a_new_member_does_not_wait_for_the_retry_of_its_group() {
     let before = sink.calls().len();
     submit(&router, &[&alert(&world, "Down", "b", "")]).await;
     assert_eq!(sink.calls().len(), before + 2, "the full and the plain text");
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_a_group_say_nothing_about_its_next_member() {
+    for rejected in [&["Bad"][..], &["Bad", "BadToo", "BadAsWell"]] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let route = Route::default().with_settings(RouteSettings::new().with_group_by(["alertname"]));
+        let grouped = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
+        let router = run(world.router().with_integration(grouped)).await;
+        let can_deliver = async || router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
+        sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.summary.contains("Bad"))));
+        for name in rejected.iter().chain(&["Good", "Better"]) {
+            submit(&router, &[&ending(&world, &alert(&world, name, "a", ""), 3600)]).await;
+            wait(15).await;
+        }
+        wait(15).await;
+        assert!(can_deliver().await, "{rejected:?}");
+        sink.always(Response::Reject);
+        submit(&router, &[&ending(&world, &alert(&world, "Bad", "b", ""), 3600)]).await;
+        wait(360).await;
+        assert!(!can_deliver().await, "{rejected:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_a_close_say_nothing_about_the_next_episode() {
+    let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_keeps(Keeps::Alerts)));
+    let router = run(world.router().with_steady_issues(false).with_integration(integration("ops", &sink))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(5).await;
+    sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.is_closed())));
+    for (node, level) in [("a", 0.1), ("good", 0.9), ("better", 0.9)] {
+        router.publish(world.level(node, level)).await;
+        wait(20).await;
+    }
+    sink.always(Response::Reject);
+    router.publish(world.level("a", 0.9)).await;
+    for second in 0..300 {
+        wait(1).await;
+        assert!(!router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver, "after {second} s");
+    }
 }

@@ -10,7 +10,7 @@ use tidegate_store::Change;
 use super::entry::{Entry, Episode};
 use super::queue::rank;
 use super::{Fingerprint, Outbox, Plan, Purpose, Waiting, rejections};
-use crate::lane::{DeadLetter, Stamp, Subject, later};
+use crate::lane::{DeadLetter, Stamp, Subject, Ticket, later};
 
 impl Outbox {
     /// Makes an event the one that waits in its episode. It needs a save and a [plan](Self::plan).
@@ -188,9 +188,14 @@ impl Outbox {
         if self.rejections.is_waiting(id) && (stamp.closes || rank(stamp.severity) > entry.rank()) {
             entry.not_before = None;
         }
-        let Episode { pending, delivered, .. } = entry.episode_or_new(waiting.stamp().episode);
         // The next event of a group can list other alerts.
-        delivered.is_rejected_alone &= waiting.issue().is_none_or(|issue| issue.key.group().is_none());
+        let has_other_alerts =
+            entry.episode(stamp.episode).is_none() || waiting.issue().is_some_and(|issue| issue.key.group().is_some());
+        let Episode { pending, delivered, .. } = entry.episode_or_new(stamp.episode);
+        if has_other_alerts {
+            delivered.is_rejected_alone = false;
+            self.rejections.renew(id, Ticket(self.next_ticket));
+        }
         // A pager is silent from the moment of its own acknowledgement, so it needs the end even if it never gets this event.
         let is_own = |given: &&Acknowledgement| given.origin.as_ref() == Some(self.profile.destination());
         if self.profile.keeps() == Keeps::Alerts

@@ -33,7 +33,7 @@ pub(super) struct Rejections {
 struct KeptPage {
     letter: DeliveryId,
     waits: u32,
-    /// The first call after its last rejection.
+    /// The first call after its last rejection or [renewal](Rejections::renew).
     next_call: Ticket,
 }
 
@@ -85,6 +85,12 @@ impl Rejections {
         let page = self.letters.entry(entry).or_insert(KeptPage { letter, waits: 0, next_call });
         (page.waits, page.next_call) = (page.waits.saturating_add(1), next_call);
         LONGEST_WAIT.saturating_mul(page.waits).min(LONGEST_PAGE_WAIT)
+    }
+
+    /// Records that an entry has other alerts now, so that only the calls from `next_call` on can pass it.
+    pub(super) fn renew(&mut self, entry: usize, next_call: Ticket) {
+        self.all.entry(entry).and_modify(|rejection| rejection.calls = next_call..next_call);
+        self.letters.entry(entry).and_modify(|page| page.next_call = next_call);
     }
 
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
