@@ -199,6 +199,8 @@ pub struct BeforeRemark {
     summary: String,
     cause: String,
     remedy: Name,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    comeback: Option<Comeback>,
 }
 
 impl BeforeRemark {
@@ -206,14 +208,16 @@ impl BeforeRemark {
     pub fn after(last: &IssueEvent) -> Arc<Self> {
         last.key.saved().before_remark.clone().unwrap_or_else(|| {
             let (summary, cause, remedy) = (last.summary.clone(), last.cause.clone(), last.remedy.clone());
-            Arc::new(Self { sequence: last.sequence, summary, cause, remedy })
+            let comeback = last.key.saved().circumstances.comeback;
+            Arc::new(Self { sequence: last.sequence, summary, cause, remedy, comeback })
         })
     }
 
     /// Returns an event with the texts from before its remark; `None` if it has changed more than that.
     pub fn restore(issue: &IssueEvent) -> Option<IssueEvent> {
-        let Self { summary, cause, remedy, .. } = issue.key.saved().before_remark.as_deref()?.clone();
-        Some(IssueEvent { summary, cause, remedy, ..issue.clone() })
+        let Self { summary, cause, remedy, comeback, .. } = issue.key.saved().before_remark.as_deref()?.clone();
+        let key = Circumstances { comeback, ..issue.key.saved().circumstances }.apply(issue.key.clone());
+        Some(IssueEvent { key, summary, cause, remedy, ..issue.clone() })
     }
 }
 

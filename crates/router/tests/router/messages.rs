@@ -9,7 +9,9 @@ use tidegate_event::{
     ClusterState, ClusterViews, EventLoss, Fields, IssueKey, LogLevel, LogRecord, MemberRole, NodeState, NodeView,
     Presence, Resource, Severity, View, ViewError, ViewErrorKind,
 };
-use tidegate_router::{Integration, Mute, MuteMatcher, Recipients, Records, Route, RouteSettings, TimelineKind};
+use tidegate_router::{
+    Integration, Mute, MuteMatcher, Recipients, Records, Route, RouteSettings, Subscription, TimelineKind,
+};
 use tidegate_sink::{Keeps, Profile};
 use tokio::time::Instant;
 
@@ -22,6 +24,11 @@ const NODES: [&str; 4] = ["db-1.db.prod.svc:2113", "db-2.db.prod.svc:2113", "vm:
 
 fn node_fatal() -> impl Detector {
     NodeFatal::builder().build().expect("the defaults")
+}
+
+fn by_kind() -> Subscription {
+    let settings = RouteSettings::new().with_group_by(["alertname"]).with_own_issues(true);
+    issues_and_notifications().with_route(Route::default().with_settings(settings))
 }
 
 /// Publishes a gossip round, in which the last node may lead without a majority.
@@ -102,11 +109,11 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
         };
         let (chat, pager, group) =
             (sink("chat", Keeps::Messages), sink("pager", Keeps::Alerts), sink("group", Keeps::Alerts));
-        let by_kind = issues_and_notifications().with_route(Route::default().with_group_by(["alertname"]));
+
         let builder = || {
             let router = world.router().with_detector(node_fatal()).with_integration(integration("chat", &chat));
             let router = router.with_integration(integration("pager", &pager));
-            router.with_integration(Integration::new("group", group.clone(), by_kind.clone()))
+            router.with_integration(Integration::new("group", group.clone(), by_kind()))
         };
         let mut router = run(builder()).await;
         crash(&world, &router, NODES[0]).await;
@@ -137,6 +144,38 @@ async fn leader_line_reaches_no_pager_with_a_restart_at_any_point() {
     }
 }
 
+/// Publishes a gossip round with a leader, in which the first node follows or is down, and waits for the next one.
+async fn first_node_round(world: &World, router: &Running, is_member: bool) {
+    let mut state = ClusterState::default();
+    state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
+    state.leaders.push(state.nodes[3].member.clone());
+    state.nodes[3].presence = Presence::Up;
+    if is_member {
+        (state.nodes[0].presence, state.nodes[0].role) = (Presence::Up, Some(MemberRole::Follower));
+    }
+    publish(world, router, state).await;
+    wait(30).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_of_a_pager_has_no_comeback_to_correct() {
+    let world = World::new();
+    let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
+    let pager = MockSink::with(profile);
+    let grouped = Integration::new("pager", pager.clone(), by_kind());
+    let router = run(world.router().with_detector(node_fatal()).with_integration(grouped)).await;
+    crash(&world, &router, NODES[0]).await;
+    for is_member in [false, true, true] {
+        first_node_round(&world, &router, is_member).await;
+    }
+    acknowledge(&world, &router, last(&pager).episode).await;
+    wait(1).await;
+    assert_eq!(pager.calls().len(), 2);
+    crash(&world, &router, NODES[0]).await;
+    wait(60).await;
+    assert_eq!(pager.calls().len(), 2, "an edit would reopen an incident that was resolved by hand");
+}
+
 #[tokio::test(start_paused = true)]
 async fn pager_with_the_remedy_of_a_comeback_gets_the_next_crash_at_once_but_no_restart() {
     let both = [true, false];
@@ -147,17 +186,7 @@ async fn pager_with_the_remedy_of_a_comeback_gets_the_next_crash_at_once_but_no_
         let pager = MockSink::with(profile);
         let router =
             run(world.router().with_detector(node_fatal()).with_integration(integration("pager", &pager))).await;
-        let round = async |is_member: bool| {
-            let mut state = ClusterState::default();
-            state.nodes = NODES.map(|name| NodeState::new(name.into())).into();
-            state.leaders.push(state.nodes[3].member.clone());
-            state.nodes[3].presence = Presence::Up;
-            if is_member {
-                (state.nodes[0].presence, state.nodes[0].role) = (Presence::Up, Some(MemberRole::Follower));
-            }
-            publish(&world, &router, state).await;
-            wait(30).await;
-        };
+        let round = async |is_member| first_node_round(&world, &router, is_member).await;
         crash(&world, &router, NODES[0]).await;
         for is_member in [false, true, true] {
             round(is_member).await;
