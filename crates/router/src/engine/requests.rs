@@ -18,7 +18,7 @@ use crate::{RouterError, RouterErrorKind, Snapshot};
 const NOT_STALE: &str =
     "the issue is not stale, and closes when its problem ends; to stop its alerts until then, mute it";
 const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
-const STILL_STARTING: &str = "the alert stays acknowledged, because the service is still starting; try again later";
+const STILL_STARTING: &str = "the service is still starting; try again later";
 
 impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
@@ -210,17 +210,18 @@ impl Engine {
         change: &AcknowledgementChange,
     ) -> Result<Requested, RouterError> {
         let refusal = |why| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, why));
+        let is_for_all = |issue: &IssueEvent| issue.acknowledgement().is_some();
         // Before its isolation, the tenant acknowledged for everyone.
         let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
         let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
         let requested = match shared[..] {
-            [] if issues.iter().all(|issue| issue.acknowledgement().is_some()) => return refusal(OF_OPERATOR),
+            // The integrations that show who has acknowledged may still be added.
+            _ if self.is_takeover && issues.iter().any(is_for_all) => return refusal(STILL_STARTING),
+            [] if issues.iter().all(is_for_all) => return refusal(OF_OPERATOR),
             [] => {
                 self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
                 Requested::TenantAcknowledgement(tenant.into(), Vec::new())
             }
-            // Other users of its destination may still be added.
-            [_, ..] if self.is_takeover => return refusal(STILL_STARTING),
             [_, ..] => self.acknowledge_for_all(shared, change)?,
         };
         self.integrations.respond(tenant, issues, None, self.clocks.machine.now());
