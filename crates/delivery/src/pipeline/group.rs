@@ -456,13 +456,14 @@ impl Thread for GroupThread<'_> {
             group.show_response(outbox, now, effects);
             return Sending::Planned;
         }
-        if group.has_unlisted_news() {
-            outbox.retry_soon(&group.key, now);
-        }
+        let has_news = group.has_unlisted_news();
         let is_delivered = group.is_delivered(outbox);
         let follows_rejection = group.is_rejected(outbox) && !group.is_pending(outbox);
         let is_new =
             group.write_event(random, group.progress(outbox).map_or(0, Progress::accepted_sequence), now, effects);
+        if has_news && let Some(last) = &group.last {
+            outbox.record_news(last, now);
+        }
         if decision.purpose == Purpose::Edit && !is_new && is_delivered {
             // The changes have cancelled each other out, but a reminder may follow.
             return Sending::DecideAgain;

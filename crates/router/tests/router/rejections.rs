@@ -307,6 +307,40 @@ async fn alerts_that_have_passed_a_group_say_nothing_about_its_next_member() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_a_group_still_count_after_a_change_without_news() {
+    for change in ["acknowledgement", "close", "text"] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let route = Route::default().with_settings(RouteSettings::new().with_group_by(["alertname"]));
+        let grouped = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
+        let router = run(world.router().with_integration(grouped)).await;
+        sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.summary.contains("Bad"))));
+        let firing = |name, node| ending(&world, &alert(&world, name, node, ""), 3600);
+        let mut member = firing("Bad", "b");
+        submit(&router, &[&firing("Bad", "a"), &member]).await;
+        wait(15).await;
+        let group = last(&sink);
+        for name in ["Good", "Better"] {
+            submit(&router, &[&firing(name, "a")]).await;
+            wait(30).await;
+        }
+        match change {
+            "acknowledgement" => acknowledge(&world, &router, group.episode).await,
+            "close" => submit(&router, &[&ending(&world, &member, 0)]).await,
+            _ => {
+                member.annotations = [("summary", "Bad and worse")].into_iter().collect();
+                submit(&router, &[&member]).await;
+            }
+        }
+        for second in 0..1200 {
+            wait(1).await;
+            let can_deliver = router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
+            assert!(can_deliver, "{second} s after the {change}");
+        }
+        assert!(last(&sink).sequence > group.sequence, "{change}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn alerts_that_have_passed_a_close_say_nothing_about_the_next_episode() {
     let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_keeps(Keeps::Alerts)));
     let router = run(world.router().with_steady_issues(false).with_integration(integration("ops", &sink))).await;

@@ -52,10 +52,19 @@ impl Outbox {
         }
     }
 
-    /// Shortens the wait of a rejected group that has news. Another rejection lets its new members escalate.
-    pub(crate) fn retry_soon(&mut self, group: &IssueKey, now: DateTime<Utc>) {
-        let Some(id) = self.find(group).filter(|id| self.rejections.is_waiting(*id)) else { return };
+    /// Records that a member has joined a group or has risen. The alerts that have passed the group prove nothing about it.
+    ///
+    /// Also shortens the wait of a rejected group. Another rejection lets its new members escalate.
+    pub(crate) fn record_news(&mut self, group: &IssueEvent, now: DateTime<Utc>) {
+        let Some(id) = self.find(&group.key) else { return };
         let entry = &mut self.entries[id];
+        if let Some(episode) = entry.episode_mut(group.episode) {
+            episode.delivered.is_rejected_alone = false;
+        }
+        self.rejections.renew(id, Ticket(self.next_ticket));
+        if !self.rejections.is_waiting(id) {
+            return;
+        }
         let rejected_at = entry.episodes.iter().filter_map(|episode| episode.rejected_at).max();
         entry.not_before = entry.not_before.min(rejected_at.map(|at| later(at, rejections::WAIT)));
         self.schedule(id, now);
@@ -188,14 +197,10 @@ impl Outbox {
         if self.rejections.is_waiting(id) && (stamp.closes || rank(stamp.severity) > entry.rank()) {
             entry.not_before = None;
         }
-        // The next event of a group can list other alerts.
-        let has_other_alerts =
-            entry.episode(stamp.episode).is_none() || waiting.issue().is_some_and(|issue| issue.key.group().is_some());
-        let Episode { pending, delivered, .. } = entry.episode_or_new(stamp.episode);
-        if has_other_alerts {
-            delivered.is_rejected_alone = false;
+        if entry.episode(stamp.episode).is_none() {
             self.rejections.renew(id, Ticket(self.next_ticket));
         }
+        let Episode { pending, delivered, .. } = entry.episode_or_new(stamp.episode);
         // A pager is silent from the moment of its own acknowledgement, so it needs the end even if it never gets this event.
         let is_own = |given: &&Acknowledgement| given.origin.as_ref() == Some(self.profile.destination());
         if self.profile.keeps() == Keeps::Alerts
