@@ -211,12 +211,14 @@ impl Engine {
     ) -> Result<Requested, RouterError> {
         let refusal = |why| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, why));
         let is_for_all = |issue: &IssueEvent| issue.acknowledgement().is_some();
+        if self.is_takeover && issues.iter().any(is_for_all) {
+            // The integrations that show who has acknowledged may still be added.
+            return refusal(STILL_STARTING);
+        }
         // Before its isolation, the tenant acknowledged for everyone.
         let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
         let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
         let requested = match shared[..] {
-            // The integrations that show who has acknowledged may still be added.
-            _ if self.is_takeover && issues.iter().any(is_for_all) => return refusal(STILL_STARTING),
             [] if issues.iter().all(is_for_all) => return refusal(OF_OPERATOR),
             [] => {
                 self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
