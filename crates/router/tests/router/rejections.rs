@@ -1,7 +1,11 @@
 //! A rejection concerns the event only if other events pass.
 
+use std::time::Duration;
+
 use chrono::TimeDelta;
-use tidegate_event::{Event, EventKind, LogRecord, Signal};
+use tidegate_base::Secret;
+use tidegate_detect::IssueDetails;
+use tidegate_event::{Event, EventKind, IssueKey, LogRecord, Severity, Signal};
 use tidegate_router::{Integration, Policy, Route, RouteSettings, Subscription};
 use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tidegate_store::Space;
@@ -11,6 +15,9 @@ use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, integration, issues_and_notifications, resource, run, skip, wait};
 
+const REJECT_BAD: Response =
+    Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.summary.contains("Bad")));
+
 async fn start() -> (World, MockSink, Running) {
     let (world, sink) = (World::new(), MockSink::new("ops"));
     let router = run(world.router().with_integration(integration("ops", &sink))).await;
@@ -19,6 +26,10 @@ async fn start() -> (World, MockSink, Running) {
 
 async fn is_reported(router: &Running) -> bool {
     router.open().await.iter().any(|issue| issue.starts_with("sink-unavailable"))
+}
+
+async fn can_deliver(router: &Running) -> bool {
+    router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver
 }
 
 fn letters(world: &World) -> usize {
@@ -75,8 +86,6 @@ async fn an_invalid_event_delays_nothing_and_becomes_a_dead_letter() {
 
 #[tokio::test(start_paused = true)]
 async fn integration_can_deliver_while_it_rejects_only_some_alerts() {
-    let can_deliver =
-        async |router: &Running| router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
     for rejected in [&["bad"][..], &["bad", "bad-too"]] {
         let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_concurrency(4)));
         let mut router = run(world.router().with_integration(integration("ops", &sink))).await;
@@ -291,18 +300,17 @@ async fn alerts_that_have_passed_a_group_say_nothing_about_its_next_member() {
         let route = Route::default().with_settings(RouteSettings::new().with_group_by(["alertname"]));
         let grouped = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
         let router = run(world.router().with_integration(grouped)).await;
-        let can_deliver = async || router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
-        sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.summary.contains("Bad"))));
+        sink.always(REJECT_BAD);
         for name in rejected.iter().chain(&["Good", "Better"]) {
             submit(&router, &[&ending(&world, &alert(&world, name, "a", ""), 3600)]).await;
             wait(15).await;
         }
         wait(15).await;
-        assert!(can_deliver().await, "{rejected:?}");
+        assert!(can_deliver(&router).await, "{rejected:?}");
         sink.always(Response::Reject);
         submit(&router, &[&ending(&world, &alert(&world, "Bad", "b", ""), 3600)]).await;
         wait(360).await;
-        assert!(!can_deliver().await, "{rejected:?}");
+        assert!(!can_deliver(&router).await, "{rejected:?}");
     }
 }
 
@@ -313,7 +321,7 @@ async fn alerts_that_have_passed_a_group_still_count_after_a_change_without_news
         let route = Route::default().with_settings(RouteSettings::new().with_group_by(["alertname"]));
         let grouped = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
         let router = run(world.router().with_integration(grouped)).await;
-        sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.summary.contains("Bad"))));
+        sink.always(REJECT_BAD);
         let firing = |name, node| ending(&world, &alert(&world, name, node, ""), 3600);
         let mut member = firing("Bad", "b");
         submit(&router, &[&firing("Bad", "a"), &member]).await;
@@ -333,10 +341,94 @@ async fn alerts_that_have_passed_a_group_still_count_after_a_change_without_news
         }
         for second in 0..1200 {
             wait(1).await;
-            let can_deliver = router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver;
-            assert!(can_deliver, "{second} s after the {change}");
+            assert!(can_deliver(&router).await, "{second} s after the {change}");
         }
         assert!(last(&sink).sequence > group.sequence, "{change}");
+    }
+}
+
+/// Lets two alerts pass a rejected one, and end. From then on, the sink rejects everything.
+async fn pass_others_and_reject_all(world: &World, router: &Running, sink: &MockSink) {
+    for name in ["Good", "Better"] {
+        submit(router, &[&ending(world, &alert(world, name, "a", ""), 20)]).await;
+        wait(30).await;
+    }
+    wait(300).await;
+    assert!(can_deliver(router).await);
+    sink.always(Response::Reject);
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_an_edit_say_nothing_about_the_next_page() {
+    let single = RouteSettings::new().with_repeat_interval(Duration::from_mins(20));
+    for settings in [single.clone(), single.with_group_by(["alertname"])] {
+        for (is_acknowledged, has_restart) in [(false, false), (true, false), (true, true)] {
+            let (world, sink) = (World::new(), MockSink::new("ops"));
+            let subscription = issues_and_notifications().with_route(Route::default().with_settings(settings.clone()));
+            let builder =
+                || world.router().with_integration(Integration::new("ops", sink.clone(), subscription.clone()));
+            let mut router = run(builder()).await;
+            let mut firing = ending(&world, &alert(&world, "Bad", "a", ""), 3600);
+            submit(&router, &[&firing]).await;
+            wait(15).await;
+            let episode = last(&sink).episode;
+            sink.always(REJECT_BAD);
+            if is_acknowledged {
+                acknowledge(&world, &router, episode).await;
+            } else {
+                firing.annotations = [("summary", "Bad and worse")].into_iter().collect();
+                submit(&router, &[&firing]).await;
+            }
+            // An edit waits five minutes.
+            wait(330).await;
+            pass_others_and_reject_all(&world, &router, &sink).await;
+            if has_restart {
+                router.stop().await;
+                router = run(builder()).await;
+            }
+            if is_acknowledged {
+                router.handle.unacknowledge(episode, "anna").await.expect("saved");
+            }
+            // Until after the reminder.
+            wait(1200).await;
+            assert!(!can_deliver(&router).await, "{settings:?} {is_acknowledged} {has_restart}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_a_warning_say_nothing_about_its_rise() {
+    let (world, sink, router) = start().await;
+    sink.always(Response::RejectIf(
+        |event| matches!(event, Event::Issue(issue) if issue.key.resource().to_string().contains("bad")),
+    ));
+    let key = IssueKey::new("outage", resource("bad"));
+    router.handle.raise(key.clone(), IssueDetails::new(Severity::Warning, "Slow")).await.expect("saved");
+    wait(1).await;
+    pass_others_and_reject_all(&world, &router, &sink).await;
+    router.handle.raise(key, IssueDetails::new(Severity::Critical, "Down")).await.expect("saved");
+    wait(60).await;
+    assert!(!can_deliver(&router).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_have_passed_with_a_former_key_say_nothing_about_the_new_one() {
+    let pager = |key: &str| MockSink::with(Profile::new("pager").with_secret_address(&Secret::literal(key)));
+    for has_restart in [false, true] {
+        let (world, old, new) = (World::new(), pager("old"), pager("new"));
+        let mut router = run(world.router().with_integration(integration("ops", &old))).await;
+        old.always(REJECT_BAD);
+        new.always(Response::Reject);
+        submit(&router, &[&ending(&world, &alert(&world, "Bad", "a", ""), 3600)]).await;
+        pass_others_and_reject_all(&world, &router, &old).await;
+        if has_restart {
+            router.stop().await;
+            router = run(world.router().with_integration(integration("ops", &new))).await;
+        } else {
+            router.handle.replace(integration("ops", &new)).await.expect("replaced");
+        }
+        wait(300).await;
+        assert!(!can_deliver(&router).await, "{has_restart}");
     }
 }
 
@@ -355,6 +447,6 @@ async fn alerts_that_have_passed_a_close_say_nothing_about_the_next_episode() {
     router.publish(world.level("a", 0.9)).await;
     for second in 0..300 {
         wait(1).await;
-        assert!(!router.handle.snapshot().await.expect("it runs").integrations[0].can_deliver, "after {second} s");
+        assert!(!can_deliver(&router).await, "after {second} s");
     }
 }

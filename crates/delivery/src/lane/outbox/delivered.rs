@@ -83,6 +83,9 @@ pub(crate) struct Delivered {
     /// The service rejects this alert, and has accepted other events since it first did.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_rejected_alone: bool,
+    /// The severity of the last rejected event, if that should have notified people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rejected_page: Option<Severity>,
 }
 
 /// An episode whose close was not sent: the issue has returned within `group_interval`, or its service is still stopped.

@@ -126,6 +126,10 @@ impl Outbox {
 
     /// Marks the deliveries that the present owner may not have received.
     pub(in crate::lane) fn mark_inherited(&mut self, handover: Handover<'_>) {
+        let episodes = self.entries.iter().flat_map(|(id, entry)| entry.episodes.iter().map(move |it| (id, it.id)));
+        for (id, episode) in episodes.collect::<Vec<_>>() {
+            self.forget_passed(id, episode);
+        }
         for (_, entry) in &mut self.entries {
             // The scope of a delivered notification is unknown until its next revision.
             let is_notification = entry.issue().is_none();

@@ -52,19 +52,16 @@ impl Outbox {
         }
     }
 
-    /// Records that a member has joined a group or has risen. The alerts that have passed the group prove nothing about it.
+    /// Records that a member has joined a group or has risen.
     ///
-    /// Also shortens the wait of a rejected group. Another rejection lets its new members escalate.
+    /// Shortens the wait of a rejected group. Another rejection lets its new members escalate.
     pub(crate) fn record_news(&mut self, group: &IssueEvent, now: DateTime<Utc>) {
         let Some(id) = self.find(&group.key) else { return };
-        let entry = &mut self.entries[id];
-        if let Some(episode) = entry.episode_mut(group.episode) {
-            episode.delivered.is_rejected_alone = false;
-        }
-        self.rejections.renew(id, Ticket(self.next_ticket));
+        self.forget_passed(id, group.episode);
         if !self.rejections.is_waiting(id) {
             return;
         }
+        let entry = &mut self.entries[id];
         let rejected_at = entry.episodes.iter().filter_map(|episode| episode.rejected_at).max();
         entry.not_before = entry.not_before.min(rejected_at.map(|at| later(at, rejections::WAIT)));
         self.schedule(id, now);

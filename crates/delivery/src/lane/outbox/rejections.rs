@@ -87,7 +87,7 @@ impl Rejections {
         LONGEST_WAIT.saturating_mul(page.waits).min(LONGEST_PAGE_WAIT)
     }
 
-    /// Records that an entry has other alerts now, so that only the calls from `next_call` on can pass it.
+    /// Lets only the calls from `next_call` on pass an entry.
     pub(super) fn renew(&mut self, entry: usize, next_call: Ticket) {
         self.all.entry(entry).and_modify(|rejection| rejection.calls = next_call..next_call);
         self.letters.entry(entry).and_modify(|page| page.next_call = next_call);

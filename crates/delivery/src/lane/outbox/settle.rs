@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, Notice, time};
+use tidegate_event::{EpisodeId, Event, IssueEvent, Notice, time};
 use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
 use tidegate_store::Change;
 
@@ -17,7 +17,7 @@ use crate::history::Attempt;
 use crate::issue_log;
 use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
-use crate::lane::{DeadLetter, Gate, Ticket, later};
+use crate::lane::{DeadLetter, Gate, Stamp, Ticket, later};
 
 /// A delivery that has ended.
 #[derive(Debug)]
@@ -160,7 +160,7 @@ impl Outbox {
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         delivered.may_be_acknowledged = false;
         delivered.may_be_closed = false;
-        delivered.is_rejected_alone = false;
+        (delivered.is_rejected_alone, delivered.rejected_page) = (false, None);
         delivered.receipt = receipt.or(delivered.receipt.take());
         // An accepted close may resolve an episode that has overtaken it.
         self.entries[ended.id].overtaking = Overtaking::No;
@@ -211,11 +211,18 @@ impl Outbox {
 
     /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
     fn rejected(&mut self, ended: Ended, reason: Reason, earlier: u64, gate: &mut Gate) -> Option<Change> {
+        let is_response = ended.purpose() == Some(Purpose::ShowResponse);
+        let Stamp { episode, severity, .. } = ended.waiting.stamp();
+        if !is_response {
+            let page = ended.purpose().is_some_and(Purpose::notifies).then_some(severity);
+            let delivered = &mut self.entries[ended.id].episode_or_new(episode).delivered;
+            if page > std::mem::replace(&mut delivered.rejected_page, page) {
+                self.forget_passed(ended.id, episode);
+            }
+        }
         let verdict =
             if gate.checks_rejections() { self.judge(&ended, earlier, gate) } else { AfterRejection::DeadLetter };
-        let is_response = ended.purpose() == Some(Purpose::ShowResponse);
         let entry = &mut self.entries[ended.id];
-        let episode = ended.waiting.stamp().episode;
         if verdict != AfterRejection::SendPlain && !is_response {
             let Episode { rejected_at, delivered, .. } = entry.episode_or_new(episode);
             *rejected_at = Some(ended.at);
@@ -236,6 +243,14 @@ impl Outbox {
         }
         entry.episode_or_new(episode).pending.get_or_insert(ended.waiting);
         None
+    }
+
+    /// Forgets that other alerts have passed an episode. They prove nothing about a new page, or about a new recipient.
+    pub(super) fn forget_passed(&mut self, id: usize, episode: EpisodeId) {
+        if let Some(episode) = self.entries[id].episode_mut(episode) {
+            episode.delivered.is_rejected_alone = false;
+        }
+        self.rejections.renew(id, Ticket(self.next_ticket));
     }
 
     /// Returns the consequence of a rejection, and selects the episode for the next attempt.
