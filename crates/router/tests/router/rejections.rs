@@ -372,13 +372,13 @@ async fn alerts_that_have_passed_an_edit_say_nothing_about_the_next_page() {
             submit(&router, &[&firing]).await;
             wait(15).await;
             let episode = last(&sink).episode;
-            sink.always(REJECT_BAD);
             if is_acknowledged {
                 acknowledge(&world, &router, episode).await;
-            } else {
-                firing.annotations = [("summary", "Bad and worse")].into_iter().collect();
-                submit(&router, &[&firing]).await;
+                wait(15).await;
             }
+            sink.always(REJECT_BAD);
+            firing.annotations = [("summary", "Bad and worse")].into_iter().collect();
+            submit(&router, &[&firing]).await;
             // An edit waits five minutes.
             wait(330).await;
             pass_others_and_reject_all(&world, &router, &sink).await;
@@ -389,8 +389,8 @@ async fn alerts_that_have_passed_an_edit_say_nothing_about_the_next_page() {
             if is_acknowledged {
                 router.handle.unacknowledge(episode, "anna").await.expect("saved");
             }
-            // Until after the reminder.
-            wait(1200).await;
+            // The take-back pages before the reminder is due.
+            wait(if is_acknowledged { 120 } else { 1200 }).await;
             assert!(!can_deliver(&router).await, "{settings:?} {is_acknowledged} {has_restart}");
         }
     }

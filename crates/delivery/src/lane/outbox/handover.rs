@@ -124,7 +124,7 @@ impl Outbox {
         self.changed(id, now);
     }
 
-    /// Marks the deliveries that the present owner may not have received.
+    /// Marks the deliveries that the present owner may not have received, and forgets which alerts have passed them.
     pub(in crate::lane) fn mark_inherited(&mut self, handover: Handover<'_>) {
         let episodes = self.entries.iter().flat_map(|(id, entry)| entry.episodes.iter().map(move |it| (id, it.id)));
         for (id, episode) in episodes.collect::<Vec<_>>() {

@@ -216,6 +216,7 @@ impl Outbox {
         if !is_response {
             let page = ended.purpose().is_some_and(Purpose::notifies).then_some(severity);
             let delivered = &mut self.entries[ended.id].episode_or_new(episode).delivered;
+            // True for a page after an edit, and for a higher severity.
             if page > std::mem::replace(&mut delivered.rejected_page, page) {
                 self.forget_passed(ended.id, episode);
             }
