@@ -186,12 +186,29 @@ impl Value {
 mod tests {
     use super::*;
 
+    fn hash(text: &str) -> u32 {
+        let table = Table::new(DeTable::parse(text).expect("valid").into_inner());
+        Node { span: 0..0, value: Value::Table(table) }.fingerprint()
+    }
+
+    /// It is a hash of `Debug` output, so it depends on the names of the variants and on the standard library.
+    #[test]
+    fn the_saved_fingerprint_never_changes() {
+        let tables = [
+            "",
+            r#"match = "queue=\"größe\"\t'\\""#,
+            "count = -3",
+            "count = 99999999999999999999",
+            "above = [0.5, 80.0, 1e21, 1e-7]",
+            "enabled = true",
+            "open = { for = '5m', above = 80 }\noverride = [{ match = 'a', severity = 'error' }]",
+        ];
+        let expected = ["5465b825", "be56f72f", "caf8c72b", "ad5050af", "e61eeacc", "9084e207", "eb0f5207"];
+        assert_eq!(tables.map(|table| format!("{:08x}", hash(table))), expected);
+    }
+
     #[test]
     fn fingerprint_ignores_only_texts() {
-        let hash = |text: &str| {
-            let table = Table::new(DeTable::parse(text).expect("valid").into_inner());
-            Node { span: 0..0, value: Value::Table(table) }.fingerprint()
-        };
         assert_eq!(hash(""), hash("remedy = 'a'\nsummary = 'b'"));
         for (form, is_text) in [
             ("override = [{ remedy = 'X' }]", true),

@@ -70,3 +70,13 @@ impl Stamp {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_saved_hash_never_changes() {
+        assert_eq!(format!("{:032x}", hash("acme")), "822b33ad87c148a0a20a5ba7cd5ebcaa");
+    }
+}

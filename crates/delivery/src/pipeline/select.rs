@@ -230,3 +230,25 @@ impl Subscription {
         Selection { route, group, timing }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::{EventKind, Severity};
+
+    use super::*;
+    use crate::Selector;
+    use crate::handover::Scope;
+
+    /// Both depend on the text of a route. With other values, an upgrade would replace the open groups.
+    #[test]
+    fn the_saved_hashes_of_routes_never_change() {
+        let matchers = |text: &str| text.parse().expect("valid");
+        let selector = Selector::new(matchers(r#"team="db",env=~"prod|qa""#)).with_exception(matchers("node!=a"));
+        let route = Route::new(selector).with_min_severity(Severity::Error).with_group_by(["team", "cluster"]);
+        let subscription = Subscription::new([EventKind::Issue]).with_clusters(["orders"]).with_tenant_scope("acme");
+        let subscription = subscription.with_route(route);
+        let filters = serde_json::to_value(Scope::of(&subscription)).expect("JSON")["filters"].take();
+        assert_eq!(route_ids("pagerduty:us", &subscription).join(" "), "b549f71d5ea65ecf c9a8f60e29305de0");
+        assert_eq!(filters, 3_727_011_040_354_714_090_u64);
+    }
+}

@@ -173,6 +173,12 @@ mod tests {
     }
 
     #[test]
+    fn the_saved_hashes_never_change() {
+        let backup = notification("1", 0).with_resource(tidegate_event::Resource::new().with_cluster("orders"));
+        assert_eq!((cluster(&backup), topic(&backup)), (Some(0x1c16_8adb_00d2_08e4), 0xac7f_62b1_9f43_f8f5));
+    }
+
+    #[test]
     fn a_notification_is_new_once_for_each_higher_revision() {
         let mut notifications = Notifications::default();
         let mut is_new = |id: &str, revision: u32| {

@@ -155,9 +155,7 @@ impl Node {
     }
 
     pub(super) fn add(&mut self, record: &LogRecord, quote: String, now: Option<DateTime<Utc>>, settings: &Settings) {
-        let id =
-            FixedState::default().hash_one((record.at, &record.message, &record.exception, record.fields.as_json()));
-        let line = Line { written: record.at, read: now.unwrap_or(DateTime::<Utc>::MAX_UTC), id };
+        let line = Line { written: record.at, read: now.unwrap_or(DateTime::<Utc>::MAX_UTC), id: line_id(record) };
         if self.is_repeated(&line) {
             return;
         }
@@ -297,4 +295,23 @@ impl Issue {
 
 fn read_within(lines: &VecDeque<Line>, time: TimeDelta, now: DateTime<Utc>) -> usize {
     lines.iter().rev().take_while(|line| now - line.read < time).count()
+}
+
+fn line_id(record: &LogRecord) -> u64 {
+    FixedState::default().hash_one((record.at, &record.message, &record.exception, record.fields.as_json()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A new version of `foldhash` or `chrono` can change it. A line that is read again after an upgrade would then count twice.
+    #[test]
+    #[cfg(all(target_pointer_width = "64", target_endian = "little"))]
+    fn the_saved_id_of_a_line_never_changes() {
+        let record =
+            LogRecord::new(Resource::new(), "payment 2 failed", "2027-01-08T12:00:00.5Z".parse().expect("a time"));
+        let ids = [line_id(&record), line_id(&record.with_exception("System.TimeoutException: no response in 30 s"))];
+        assert_eq!(ids, [0x5bde_8a26_6ac8_d214, 0x2864_3e8e_fb75_88b5]);
+    }
 }

@@ -2,3 +2,4 @@
 
 mod delivery_ids;
 mod model;
+mod secret_hashes;

@@ -28,3 +28,14 @@ pub(super) fn of(subject: &Subject, agent: Option<u32>) -> Option<u32> {
 pub(super) fn short_hash(text: &str) -> u32 {
     u32::try_from(hash(text) >> 96).unwrap_or_default()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// It is part of the IDs of open alerts.
+    #[test]
+    fn the_saved_hash_never_changes() {
+        assert_eq!(short_hash("agent1"), 0xcd50_78be);
+    }
+}

@@ -126,3 +126,8 @@ fn source_labels_are_details_and_replace_none() {
     assert_eq!([&full["team"], &full["env"], &full["cause"]], ["label", "configured", &issue.cause]);
     assert_eq!(minimal, json!({ "note": OMITTED, "team": "label", "env": "configured", "cause": "label" }));
 }
+
+#[test]
+fn the_hash_of_a_routing_key_never_changes() {
+    assert_eq!(key_hash("0123456789abcdef0123456789abcdef"), "70463799");
+}

@@ -121,3 +121,19 @@ impl Memory {
 fn hash(value: &impl std::hash::Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The cursors of earlier releases have only this hash of their nodes.
+    #[test]
+    fn the_saved_hash_of_the_nodes_never_changes() {
+        let of = |names: &[&str]| format!("{:x}", hash(&names.iter().copied().map(Name::from).collect::<Vec<_>>()));
+        let three = ["127.0.45.5:24401", "127.0.45.5:24402", "127.0.45.5:24403"];
+        assert_eq!(
+            [of(&[]), of(&["db1:2113"]), of(&three)],
+            ["bd60acb658c79e45", "8a12474d2b54ab9", "65ea7f96a662a10e"]
+        );
+    }
+}

@@ -193,3 +193,32 @@ impl LagSettings {
         consumer.selects(event) && !is_checkpoint && !event.event_type.starts_with('$')
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// With other values, the source would silently lose the saved scans.
+    #[test]
+    fn the_saved_hashes_never_change() {
+        let consumer = |stream| Consumer::new("übersicht", stream, Checkpoint::stream("checkpoint_a", "position"));
+        let consumers = [
+            consumer("$ce-order"),
+            consumer(ALL).with_checkpoint_every(300),
+            consumer(ALL).with_stream_prefixes(["order-", "$idx-ce-cart"]),
+            consumer(ALL).with_type_prefixes(["Order", "Cart"]),
+            consumer(ALL).with_stream_prefixes(["order-"]).with_type_prefixes(["Order", "Cart"]),
+            consumer(ALL).with_stream_prefixes(["$idx-et-OrderPlaced"]),
+        ];
+        let hashes = consumers.map(|one| format!("{:016x} {:016x}", one.identity(), one.fingerprint()));
+        let expected = [
+            "a58b4517a3782d5c 80da84b7765284c6",
+            "286ebdd305104f86 b1e3cd70b8726384",
+            "286ebdd305104f86 ca83352da5c7bffc",
+            "286ebdd305104f86 db0f2871fff48255",
+            "286ebdd305104f86 ca412b54d4ff2dfd",
+            "286ebdd305104f86 cf403cdecf893815",
+        ];
+        assert_eq!(hashes, expected);
+    }
+}
