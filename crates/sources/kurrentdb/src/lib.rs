@@ -102,6 +102,7 @@ mod poller;
 mod probe;
 mod projections;
 mod replica_memory;
+mod saved_hash;
 mod source;
 mod stop_check;
 mod subscriptions;

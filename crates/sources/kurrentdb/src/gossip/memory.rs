@@ -18,6 +18,7 @@ use super::starts::Starts;
 use super::terms::Terms;
 use super::tracker::Move;
 use crate::cursor::Parts;
+use crate::saved_hash::SavedHash;
 
 const JSON_START: &str = " started= ";
 
@@ -57,8 +58,9 @@ pub(super) struct Snapshot<'a> {
 }
 
 impl Snapshot<'_> {
+    /// Returns a hash that detects changes. It is not saved.
     pub(super) fn fingerprint(&self) -> u64 {
-        hash(self)
+        BuildHasherDefault::<DefaultHasher>::new().hash_one(self)
     }
 
     pub(super) fn to_cursor(&self) -> Option<Cursor> {
@@ -118,8 +120,8 @@ impl Memory {
     }
 }
 
-fn hash(value: &impl std::hash::Hash) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
+fn hash(nodes: &[Name]) -> u64 {
+    SavedHash::new().list(nodes).finish()
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! The settings of the consumers.
 
 use std::collections::{BTreeSet, HashMap};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use tidegate_event::Name;
 
 use super::checkpoint::{Checkpoint, Clients, Store};
 use super::selection::Selection;
-use crate::grpc::Record;
+use crate::grpc::{Filter, Record};
+use crate::saved_hash::SavedHash;
 use crate::{KurrentDbError, KurrentDbErrorKind};
 
 pub(super) const ALL: &str = "$all";
@@ -130,19 +130,22 @@ impl Consumer {
 
     /// Returns a hash of the settings that give its checkpoint a meaning.
     pub(super) fn identity(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        (&self.name, &self.stream).hash(&mut hasher);
-        hasher.finish()
+        SavedHash::new().text(&self.name).text(&self.stream).finish()
     }
 
     /// Returns the key of its saved scan. A scan is invalid after a change of these settings.
     pub(super) fn fingerprint(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        (&self.name, &self.stream, self.selection.filter(), self.checkpoint_every).hash(&mut hasher);
-        if let Selection { streams: Some(_), types: Some(types) } = &self.selection {
-            types.hash(&mut hasher);
+        let start = |variant: u64| SavedHash::new().text(&self.name).text(&self.stream).bytes(&variant.to_le_bytes());
+        let hash = match self.selection.filter() {
+            Filter::NoSystemTypes => start(0),
+            Filter::StreamPrefixes(prefixes) => start(1).list(&prefixes),
+            Filter::TypePrefixes(prefixes) => start(2).list(&prefixes),
+        };
+        let hash = hash.bytes(&self.checkpoint_every.to_le_bytes());
+        match &self.selection {
+            Selection { streams: Some(_), types: Some(types) } => hash.list(types).finish(),
+            _ => hash.finish(),
         }
-        hasher.finish()
     }
 
     fn selects(&self, event: &Record) -> bool {
