@@ -29,6 +29,7 @@ mod commit_4b2bde96;
 mod commit_85464003;
 mod commit_85abf3e0;
 mod commit_e0c869f2;
+mod commit_f02b45b3;
 
 /// The addresses are part of the state: with others, the agent would find a new destination and new nodes.
 const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 45, 5);
