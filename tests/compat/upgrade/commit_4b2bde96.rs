@@ -1,5 +1,5 @@
-//! A state directory that commit 4b2bde96 wrote while `node-fatal` was open and said that the cluster has a leader. One pager has
-//! it as a single issue, and another in a group.
+//! A state directory that commit 4b2bde96 wrote while `node-fatal` was open and said that the cluster has a leader. Two pagers have
+//! it as a single issue, because the `group_by` of the second one does not apply to built-in alerts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
