@@ -24,6 +24,7 @@ mod evidence;
 mod failing_detectors;
 mod fallback;
 mod feed;
+mod format_1;
 mod group_recipients;
 mod handle;
 mod handovers;
