@@ -62,6 +62,22 @@ async fn first_heartbeat_is_sent_after_an_interval() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "a known fault: each reload begins the interval again"]
+async fn reloads_do_not_stop_the_heartbeat() {
+    let server = Server::start(|_| text(200, "OK")).await;
+    let heartbeat = format!("[heartbeat]\nurl = \"{}\"\ninterval = \"3s\"\n", server.url());
+    let site = Site::new(&format!("{heartbeat}{MONITOR}sink = \"console\"\n"));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let reload = || {
+        site.succeed(&["reload"]);
+        !server.received().is_empty()
+    };
+    wait_until("a heartbeat between the reloads", reload).await;
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn scheduled_test_passes_after_a_repeated_close() {
     let pagerduty = PagerDutyService::new(ROUTING_KEY);
     let (mock, has_failed) = (pagerduty.clone(), AtomicBool::new(false));

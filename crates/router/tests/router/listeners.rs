@@ -33,6 +33,7 @@ pub(crate) enum Mode {
 enum Request {
     Respond(Response, oneshot::Sender<Reply>),
     List(oneshot::Sender<Vec<OpenAlert>>),
+    Disconnect,
 }
 
 /// A chat service with one connection.
@@ -53,6 +54,15 @@ impl Service {
             inbox: Mutex::new(inbox),
             attempts: AtomicUsize::new(0),
         })
+    }
+
+    /// Sets the mode, and ends a connection that it does not allow.
+    pub(crate) fn set_mode(&self, mode: Mode) {
+        self.mode.send_replace(mode);
+        if mode != Mode::Works && self.is_connected() {
+            // A full queue has this request already.
+            _ = self.requests.try_send(Request::Disconnect);
+        }
     }
 
     pub(crate) fn attempts(&self) -> usize {
@@ -86,11 +96,18 @@ pub(crate) struct Channel {
     pub(crate) service: Arc<Service>,
     user: &'static str,
     pub(crate) token: Option<Secret>,
+    pub(crate) connection: &'static str,
 }
 
 impl Channel {
     pub(crate) fn new(destination: &str, service: &Arc<Service>, user: &'static str) -> Self {
-        Self { sink: MockSink::new(destination), service: Arc::clone(service), user, token: None }
+        Self {
+            sink: MockSink::new(destination),
+            service: Arc::clone(service),
+            user,
+            token: None,
+            connection: "service",
+        }
     }
 
     pub(crate) fn episode(&self) -> EpisodeId {
@@ -125,7 +142,7 @@ impl Sink for Channel {
 #[async_trait]
 impl Listener for Channel {
     fn connection(&self) -> &'static str {
-        "service"
+        self.connection
     }
 
     fn tokens(&self) -> Vec<&Secret> {
@@ -151,6 +168,7 @@ impl Listener for Channel {
                 match request {
                     Request::Respond(response, reply) => drop(reply.send(responder.respond(response).await)),
                     Request::List(reply) => drop(reply.send(responder.open_alerts().await)),
+                    Request::Disconnect => break,
                 }
             }
         }

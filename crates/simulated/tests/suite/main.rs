@@ -14,6 +14,7 @@ mod healthy;
 mod monitor;
 mod outages;
 mod recording;
+mod reloads;
 mod restarts;
 mod router;
 mod scenarios;

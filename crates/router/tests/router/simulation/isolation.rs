@@ -13,6 +13,7 @@ use tidegate_router::{Integration, RouteSettings, Subscription};
 use tidegate_sink::{ResponseAction, SinkErrorKind};
 use tokio::time::{Instant, sleep_until};
 
+use super::search::pick;
 use crate::listeners::{Channel, Mode, Service};
 use crate::mock_sink::Response;
 use crate::world::{Running, World, run};
@@ -41,10 +42,6 @@ struct Play {
     /// The chat and the pager of each party, by name.
     channels: BTreeMap<String, Channel>,
     integrations: Vec<Integration>,
-}
-
-fn pick<T: Copy>(random: &mut Random, all: &[T]) -> T {
-    all[usize::try_from(random.below(all.len() as u64)).expect("small")]
 }
 
 impl Play {

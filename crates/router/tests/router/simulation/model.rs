@@ -15,13 +15,14 @@ mod trace;
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
-use std::sync::Mutex;
-use std::thread;
 
 use tidegate_base::Random;
 use tidegate_harness::extent::seeds;
+use tidegate_sink::Delivery;
 
-use self::schedule::{Extra, Round, Schedule, Step, pick};
+use self::schedule::{Extra, Schedule, Step};
+use super::clock::Round;
+use super::search::{self, minimise, pick};
 
 /// The number of seeds that lead to every action. `.ci/run` tries all of them.
 const SEEDS: u64 = 300;
@@ -81,21 +82,15 @@ fn steps_of_the_clock_cause_only_edits() {
     }
 }
 
-/// Tries the seeds on all cores, until one does not pass.
 fn first_failing_seed(passes: impl Fn(u64) -> bool + Sync) -> Option<u64> {
-    let seeds = Mutex::new(seeds(10, SEEDS));
-    let next = || seeds.lock().expect("no panic").next();
-    let search = || {
-        let failing = std::iter::from_fn(next).find(|seed| !passes(*seed));
-        // Stops the other threads.
-        *seeds.lock().expect("no panic") = 0..0;
-        failing
-    };
-    thread::scope(|scope| {
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        let threads: Vec<_> = (0..cores).map(|_| scope.spawn(search)).collect();
-        threads.into_iter().filter_map(|thread| thread.join().expect("no panic")).min()
-    })
+    search::first_failing_seed(seeds(10, SEEDS), passes)
+}
+
+/// Returns the calls of the sinks in a random schedule: the half round, the destination, the event, and whether it was accepted.
+pub(super) fn calls(seed: u64) -> impl Iterator<Item = (usize, usize, Delivery, bool)> {
+    let kinds = [Schedule::random, Schedule::with_backlogs, Schedule::with_log_service, Schedule::with_default_timers];
+    let requests = driver::trace(&pick(&mut Random::seeded(seed), &kinds)(seed)).requests;
+    requests.into_iter().map(|request| (request.moment, request.destination, request.delivery, request.is_accepted))
 }
 
 #[test]
@@ -126,14 +121,6 @@ fn agrees(schedule: &Schedule) -> bool {
     };
     let router = driver::run(schedule).into_iter().filter(is_certain);
     router.eq(messages.into_iter().filter(is_certain))
-}
-
-/// Simplifies a schedule for as long as it does not pass.
-fn minimise(mut schedule: Schedule, passes: impl Fn(&Schedule) -> bool) -> Schedule {
-    while let Some(simpler) = schedule.simpler().into_iter().find(|simpler| !passes(simpler)) {
-        schedule = simpler;
-    }
-    schedule
 }
 
 fn report(schedule: &Schedule) -> String {

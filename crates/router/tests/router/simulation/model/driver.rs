@@ -3,11 +3,9 @@
 //! The clock stands still during a round, so all times are exact, and a failed request is retried in the next round.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::TimeDelta;
 use tidegate_base::{Clock, Random};
 use tidegate_detect::IssueDetails;
 use tidegate_event::internal::set_within_limit;
@@ -19,42 +17,17 @@ use tidegate_router::{
 use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tokio::time::sleep;
 
-use super::schedule::{
-    self, Extra, GroupBy, Issue, LogHealth, LogService, QuietHours, Round, Schedule, Service, Step, issue,
-};
+use super::schedule::{self, Extra, GroupBy, Issue, LogHealth, LogService, QuietHours, Schedule, Service, Step, issue};
 use super::trace::{OpenIssue, Request, Trace};
 use super::{Action, Message};
 use crate::alerts::matchers;
 use crate::mock_sink::{Call, MockSink, Response};
+use crate::simulation::clock::{Round, RoundClock};
+use crate::simulation::search::in_simulated_time;
 use crate::world::{self, Running, World, issues_and_notifications, resource, settle};
 
 /// The time to save some receipts, one after another. A new episode waits for that of the last close.
 pub(super) const SAVES: Duration = Duration::from_millis(350);
-
-#[derive(Debug, Clone)]
-pub(super) struct RoundClock {
-    length: Duration,
-    pub(super) round: Arc<AtomicU32>,
-    /// The rounds by which the machine's clock is ahead.
-    ahead: Arc<AtomicI32>,
-}
-
-impl RoundClock {
-    pub(super) fn new(length: Duration) -> Self {
-        Self { length, round: Arc::default(), ahead: Arc::default() }
-    }
-}
-
-impl Clock for RoundClock {
-    fn now(&self) -> DateTime<Utc> {
-        DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026")
-            + self.length * self.round.load(Ordering::Relaxed)
-    }
-
-    fn system_time(&self) -> DateTime<Utc> {
-        self.now() + TimeDelta::from_std(self.length).expect("a short time") * self.ahead.load(Ordering::Relaxed)
-    }
-}
 
 struct Driver<'a> {
     schedule: &'a Schedule,
@@ -139,7 +112,7 @@ impl Driver<'_> {
                 sink.always(Response::Accept);
             }
         }
-        self.clock.round.store(round, Ordering::Relaxed);
+        self.clock.set_round(round);
         tokio::time::advance(Duration::from_secs(1)).await;
         settle().await;
     }
@@ -239,7 +212,7 @@ impl Driver<'_> {
                 let details = IssueDetails::new(open.severity, format!("{id} {} before", open.severity));
                 handle.raise(key, details).await.expect("a valid issue");
             }
-            Extra::SetClock(rounds) => _ = self.clock.ahead.fetch_add(rounds, Ordering::Relaxed),
+            Extra::SetClock(rounds) => self.clock.step(rounds),
             Extra::Reject(index, _) if index >= self.sinks.len() => {}
             Extra::Reject(index, rounds) => {
                 self.outages_until[index] = round + rounds;
@@ -307,8 +280,7 @@ pub(super) fn run(schedule: &Schedule) -> Vec<Message> {
 
 /// Returns the open issues and the requests of each round.
 pub(super) fn trace(schedule: &Schedule) -> Trace {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    runtime.expect("a runtime").block_on(drive(schedule))
+    in_simulated_time(drive(schedule))
 }
 
 async fn drive(schedule: &Schedule) -> Trace {
@@ -369,7 +341,7 @@ async fn drive(schedule: &Schedule) -> Trace {
                 key: event.key.clone(),
                 is_accepted: call.accepted,
                 is_recovered: event.is_recovered(),
-                may_be_retry: call.batch[0].maybe_applied,
+                delivery: call.batch[0].clone(),
                 listed: if event.is_closed() { BTreeMap::new() } else { firing(event) },
                 message: (call.accepted && !is_repeated).then(|| message(call, &calls, round, destination)),
             });

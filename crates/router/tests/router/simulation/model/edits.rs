@@ -13,8 +13,9 @@ use tidegate_harness::extent::runs_all;
 use self::agent::{Agent, Way};
 use self::file::{Edit, File, NODES};
 use self::service::Page;
-use super::schedule::{Round, pick};
 use super::{first_failing_seed, lines};
+use crate::simulation::clock::Round;
+use crate::simulation::search::pick;
 
 /// The rounds after which all delays have ended, and a reminder was due.
 const SETTLED: Round = 5;

@@ -394,7 +394,7 @@ fn only_news_rings(run: &Run<'_>) -> Vec<Case> {
         let wants_end = |id: &&str| !run.schedule.route(issue(id)).omits_resolved;
         let is_news = match (run.schedule.destinations[destination].service, message.action) {
             (Service::ChatWithoutEdits, Action::Edit) => message.is_acknowledged,
-            (Service::Gateway, Action::Edit) if is_certain => !request.may_be_retry,
+            (Service::Gateway, Action::Edit) if is_certain => !request.delivery.maybe_applied,
             (Service::ChatWithoutEdits | Service::Gateway, Action::Close) => message.issues.iter().any(wants_end),
             _ => continue,
         };

@@ -9,8 +9,9 @@ use std::ops::Range;
 use tidegate_event::Severity;
 
 use self::group::{Group, Standing};
-use super::schedule::{GroupBy, Issue, Round, Route, Schedule, Service, Step, issue};
+use super::schedule::{GroupBy, Issue, Route, Schedule, Service, Step, issue};
 use super::{Action, Message};
+use crate::simulation::clock::Round;
 
 /// How long a closed episode counts.
 const HOUR: Round = 12;

@@ -9,8 +9,8 @@ use tidegate_base::Random;
 use tidegate_event::Severity;
 use tidegate_sink::{Keeps, SinkErrorKind};
 
-/// A time or a duration, in rounds.
-pub(super) type Round = u32;
+use crate::simulation::clock::Round;
+use crate::simulation::search::{Simplify, pick};
 
 /// The usual length of a round. The ledger reports a changed text at once after this time.
 pub(super) const ROUND: Duration = Duration::from_mins(5);
@@ -350,9 +350,10 @@ impl Schedule {
     pub(super) fn rounds(&self) -> impl Iterator<Item = (Round, Step)> {
         (0..).zip(self.steps.iter().copied().chain([Step::Wait; LAST_ROUNDS]))
     }
+}
 
-    /// Returns the schedules with one step or one setting less.
-    pub(super) fn simpler(&self) -> Vec<Self> {
+impl Simplify for Schedule {
+    fn simpler(&self) -> Vec<Self> {
         let mut all = Vec::new();
         let mut add = |change: &dyn Fn(&mut Self)| {
             let mut simpler = self.clone();
@@ -456,8 +457,4 @@ fn opening(random: &mut Random) -> Vec<Step> {
     }
     steps.extend([Step::Wait; 4]);
     steps
-}
-
-pub(super) fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {
-    values[usize::try_from(random.below(values.len() as u64)).expect("an index")]
 }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use tidegate_event::{EpisodeId, IssueKey, Severity};
+use tidegate_sink::Delivery;
 
-use super::schedule::{Extra, Round, Schedule, Step, issue};
+use super::schedule::{Extra, Schedule, Step, issue};
 use super::{Action, Message};
+use crate::simulation::clock::Round;
 
 /// Half a round. The even ones end before the step, the odd ones after it.
 pub(super) type Moment = usize;
@@ -38,7 +40,7 @@ pub(super) struct Request {
     pub(super) is_accepted: bool,
     /// Whether its title shows a recovery.
     pub(super) is_recovered: bool,
-    pub(super) may_be_retry: bool,
+    pub(super) delivery: Delivery,
     /// The issues that it lists as firing; none in a close.
     pub(super) listed: BTreeMap<&'static str, Severity>,
     /// `None` if it has failed, or is only repeated after a crash.

@@ -1,7 +1,6 @@
 //! A router with a configuration that can be edited.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -15,9 +14,9 @@ use tokio::time::sleep;
 use super::file::{Edit, File, NODES, cluster_of, resource};
 use super::service::{Alert, Service};
 use crate::alerts::matchers;
-use crate::simulation::model::driver::{RoundClock, SAVES};
+use crate::simulation::clock::{Round, RoundClock};
+use crate::simulation::model::driver::SAVES;
 use crate::simulation::model::schedule::ROUND;
-use crate::simulation::model::schedule::Round;
 use crate::world::{self, LEVEL, Level, Running, World, settle};
 
 /// How an edit takes effect.
@@ -122,14 +121,15 @@ impl Agent {
     }
 
     pub(super) fn round(&self) -> Round {
-        self.clock.round.load(Ordering::Relaxed)
+        self.clock.round()
     }
 
     /// Ends an outage, and lets some rounds pass.
     pub(super) async fn wait(&self, rounds: Round) {
         self.service.lock().is_down = false;
         for _ in 0..rounds {
-            self.service.lock().round = self.clock.round.fetch_add(1, Ordering::Relaxed) + 1;
+            self.clock.set_round(self.clock.round() + 1);
+            self.service.lock().round = self.clock.round();
             tokio::time::advance(Duration::from_secs(1)).await;
             sleep(SAVES).await;
         }

@@ -8,7 +8,9 @@ use tidegate_router::{Integration, Policy, Route, RouteSettings, Selector};
 
 use super::service::{Service, TeamSink};
 use crate::alerts::matchers;
-use crate::simulation::model::schedule::{ROUND, Round, pick};
+use crate::simulation::clock::Round;
+use crate::simulation::model::schedule::ROUND;
+use crate::simulation::search::pick;
 use crate::world::issues_and_notifications;
 
 pub(super) const CLUSTERS: [&str; 3] = ["orders", "billing", "staging"];

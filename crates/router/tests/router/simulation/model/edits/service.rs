@@ -10,7 +10,7 @@ use tidegate_router::{ISSUE_DIGEST, SINK_UNAVAILABLE, is_group};
 use tidegate_sink::{Delivery, Keeps, Outcome, Probe, Profile, Receipt, Sink, SinkError, SinkErrorKind};
 
 use super::file::{NODES, Team, cluster_of};
-use crate::simulation::model::schedule::Round;
+use crate::simulation::clock::Round;
 
 /// An issue at one recipient.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::Severity;
 
+use crate::simulation::clock::Round;
 use crate::simulation::model::Action;
-use crate::simulation::model::schedule::{GroupBy, Issue, Round, Route, Service, issue};
+use crate::simulation::model::schedule::{GroupBy, Issue, Route, Service, issue};
 
 /// The content of a message.
 #[derive(Clone, Default, PartialEq)]
