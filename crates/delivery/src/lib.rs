@@ -5,7 +5,6 @@
 //! Programs use these types through `tidegate-router`, which also runs the internal state machines of this crate.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-mod deprecated;
 mod error;
 mod handover;
 mod history;
@@ -49,9 +48,7 @@ pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operato
 
 // The parts that only the router and the agent need.
 #[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
 pub use self::{
-    deprecated::{Former, IssueLane, Openings},
     error::{chain, store_error},
     history::{
         ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Update, Worst,

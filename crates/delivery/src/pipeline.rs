@@ -63,7 +63,6 @@ use tidegate_event::{Event, IssueEvent, IssueKey, Name, Origin, Resource};
 use tidegate_store::Change;
 
 pub(crate) use chains::Chain;
-pub(crate) use closes::{drop_unsent, find_unsent};
 pub(crate) use deliveries::Due;
 pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub use hold::{Hold, Holds};
@@ -243,3 +242,6 @@ fn difference<'a>(mutes: &'a [Mute], others: &'a [Mute]) -> impl Iterator<Item =
     let others: HashMap<_, _> = others.iter().map(|mute| (&mute.id, mute)).collect();
     mutes.iter().filter(move |mute| others.get(&mute.id) != Some(mute))
 }
+
+#[cfg(test)]
+mod tests;

@@ -83,12 +83,6 @@ pub fn alert_key(kind: Name, labels: Labels) -> IssueKey {
     IssueKey::new(kind, Resource { cluster, node, part }).with_labels(labels)
 }
 
-/// Returns the key that earlier versions gave the group whose alerts share `labels`.
-pub(crate) fn group_key(integration: &Name, labels: &Labels) -> IssueKey {
-    let labels = labels.iter().map(|(name, value)| (name.clone(), value.clone()));
-    alert_key(ALERT_GROUP.into(), labels.chain([(INTEGRATION.into(), integration.clone())]).collect())
-}
-
 /// Returns the only integration that receives a group of an earlier version; `None` for other issues. For all groups, use
 /// [`Integration::excludes`](crate::Integration::excludes).
 pub fn integration_of_group(issue: &IssueKey) -> Option<&Name> {

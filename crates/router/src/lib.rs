@@ -70,7 +70,6 @@ mod alert;
 mod builder;
 mod calls;
 mod demand;
-mod deprecated;
 mod engine;
 mod guard;
 mod handle;
@@ -117,13 +116,10 @@ pub use tidegate_delivery::{
 };
 #[doc(hidden)]
 pub use tidegate_delivery::{
-    Action, BatchLane, Course, Evidence, Gate, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries,
-    OpenDelivery, Reach, ReachState, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Ticket, Totals, Worst,
-    failed_integration, is_group, routing,
+    Course, Evidence, Hold, HoldReason, Holds, LONGEST_AUTHOR, NodeRecord, OpenDeliveries, OpenDelivery, Reach,
+    ReachState, Recap, Recipients, Selection, SeriesCount, Stage, Standing, Totals, Worst, failed_integration,
+    is_group, routing,
 };
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use tidegate_delivery::{IssueLane, Openings};
 pub use tidegate_detect::kinds::ConsumerStatus;
 pub use tidegate_detect::{
     BlindSpot, Coverage, CoverageLine, CoverageState, PendingIssue, RuleStatus, SeriesState, SeriesStatus,

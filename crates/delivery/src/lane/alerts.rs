@@ -12,23 +12,18 @@ use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
 use super::record::{LaneRecord, alerts_key};
-use super::{DeadLetter, Gate, Health, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
-use crate::deprecated::Standalone;
-use crate::pipeline::Singles;
+use super::{DeadLetter, Gate, Health, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved};
 use crate::saved::record::Record;
 use crate::{Events, Integration, Policy, Subscription};
 
 /// Delivers the issues and notifications of one integration: one event at a time for each subject, repeated until it is
 /// accepted or rejected.
 ///
-/// A [`Pipeline`](crate::Pipeline) decides which issues it sends, and when. Until the lane is part of a
-/// [`Recipient`](crate::Recipient), it uses a private one for the issues that it is offered.
+/// A [`Pipeline`](crate::Pipeline) decides which issues it sends, and when.
 #[derive(Debug)]
 pub struct AlertLane {
     pub(crate) outbox: Outbox,
     pub(crate) subscription: Subscription,
-    /// The private pipeline; `None` in the lanes of the router.
-    pub(crate) standalone: Option<Standalone>,
     /// Its record in the state.
     pub(crate) saved: Option<LaneRecord>,
     /// Whether its filters differ from the saved ones; `None` at the first start after an upgrade.
@@ -40,50 +35,21 @@ impl AlertLane {
         Self {
             outbox: Outbox::new(integration, profile, policy),
             subscription: subscription.limited_to(profile.kinds()),
-            standalone: None,
             saved: None,
             is_edited: Some(true),
         }
     }
 
-    /// Adds a private pipeline, which continues these issues.
-    pub(crate) fn into_standalone(self, singles: Singles) -> Self {
-        Self { standalone: Some(Standalone::new(singles)), ..self }
-    }
-
-    /// Runs the private pipeline, if there is one. Returns when to do so again.
-    pub(crate) fn run_standalone(&mut self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
-        self.standalone.as_mut()?.run(&self.subscription, &mut self.outbox, now)
-    }
-
-    /// Returns whether a mute or an inhibition that was set on the lane holds an issue.
-    pub(crate) fn has_own_hold(&self, issue: &IssueKey) -> bool {
-        self.standalone.as_ref().is_some_and(|standalone| standalone.holds(issue, self.outbox.integration()))
-    }
-
-    /// Restores saved records. Returns their issues, and an error for each unreadable one; the lane works without those.
+    /// Restores saved records. Returns an error for each unreadable one; the lane works without those.
     pub(crate) fn restore(
         &mut self,
         records: &[(String, Bytes)],
         events: &Events,
         now: DateTime<Utc>,
-    ) -> (Singles, Vec<StoreError>) {
+    ) -> Vec<StoreError> {
         let policy = self.outbox.policy().clone();
         let was_due = |issue: &_| self.subscription.has_been_due(&policy, issue, now);
-        let unreadable = self.outbox.restore(records, events, was_due, now);
-        (Singles::resume(events, &self.subscription, &mut self.outbox, now), unreadable)
-    }
-
-    /// Restores saved records for the private pipeline.
-    pub(crate) fn restore_standalone(
-        &mut self,
-        records: &[(String, Bytes)],
-        events: &Events,
-        now: DateTime<Utc>,
-    ) -> Vec<StoreError> {
-        let (singles, unreadable) = self.restore(records, events, now);
-        self.standalone = Some(Standalone::new(singles));
-        unreadable
+        self.outbox.restore(records, events, was_due, now)
     }
 
     /// Applies a changed configuration with the same destination.
@@ -110,17 +76,19 @@ impl AlertLane {
         self.outbox.profile().destination()
     }
 
-    /// Adds an event. The filter decides only about the first event of an episode, and a close is never the first.
-    pub fn offer(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
-        let is_selected = || !Stamp::of(event).closes && self.subscription.takes(self.outbox.integration(), event);
-        let is_followed = self.has(event) && (Stamp::of(event).closes || self.may_receive(event));
-        if !is_followed && !is_selected() {
-            return;
+    /// Adds a notification, if the lane [takes](Self::takes) it. The pipeline adds the issues.
+    pub fn offer(&mut self, notification: &Arc<Event>, now: DateTime<Utc>) {
+        if self.takes(notification) {
+            self.outbox.put_directly(notification, 0, now);
         }
-        let offer = |standalone: &mut Standalone| standalone.offer(event, &self.subscription, &mut self.outbox, now);
-        if !self.standalone.as_mut().is_some_and(offer) {
-            self.outbox.put_directly(event, 0, now);
-        }
+    }
+
+    /// Returns whether an event is for this lane. The filter decides only about the first event of an episode, and a close is
+    /// never the first.
+    pub(crate) fn takes(&self, event: &Arc<Event>) -> bool {
+        let closes = Stamp::of(event).closes;
+        let is_followed = self.has(event) && (closes || self.may_receive(event));
+        is_followed || (!closes && self.subscription.takes(self.outbox.integration(), event))
     }
 
     /// Adds an event that the destination may know already: an open issue after a restart, or with a `salt` an event
@@ -128,19 +96,13 @@ impl AlertLane {
     pub fn offer_again(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
         if self.has(event) || self.subscription.takes_again(self.outbox.integration(), self.outbox.policy(), event) {
             self.outbox.put_again(event, salt, now);
-            self.run_standalone(now);
-            if let (Some(standalone), Event::Issue(issue)) = (&mut self.standalone, &**event) {
-                standalone.check_hold(&issue.key, &mut self.outbox, now);
-            }
         }
     }
 
     /// Delivers a dead letter again, as a new delivery. If there are newer events, the letter stays and is marked as
     /// outdated.
     pub fn offer_letter(&mut self, letter: DeadLetter, has_newer: bool, now: DateTime<Utc>) -> Option<Change> {
-        let outdated = self.outbox.put_letter(letter, has_newer, now);
-        self.run_standalone(now);
-        outdated
+        self.outbox.put_letter(letter, has_newer, now)
     }
 
     /// Returns when the service has last rejected an event of an issue that is still open.
@@ -173,11 +135,7 @@ impl AlertLane {
 
     /// Returns the next step. Events are sent once the save with their number is durable.
     pub fn next(&mut self, gate: &mut Gate, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Next {
-        let wake = self.run_standalone(now);
-        match self.outbox.next(gate, &self.subscription, durable, unsaved, now) {
-            Next::Wait(at) => Next::Wait(sooner(at, wake)),
-            deliver @ Next::Deliver(..) => deliver,
-        }
+        self.outbox.next(gate, &self.subscription, durable, unsaved, now)
     }
 
     /// Records the result of a delivery. Returns the changes of history and dead letters.
@@ -188,9 +146,7 @@ impl AlertLane {
         gate: &mut Gate,
         now: DateTime<Utc>,
     ) -> Vec<Change> {
-        let changes = self.outbox.settle(ticket, result, gate, now);
-        self.run_standalone(now);
-        changes
+        self.outbox.settle(ticket, result, gate, now)
     }
 
     /// Sends everything now that waits because of a failure.
@@ -230,12 +186,7 @@ impl AlertLane {
     }
 
     /// Forgets old delivered notifications, and limits the memory for waiting events. Returns the dead letters.
-    ///
-    /// A lane without a [`Pipeline`](crate::Pipeline) also ends the holds of duplicates here.
     pub fn clean_up(&mut self, now: DateTime<Utc>) -> Vec<Change> {
-        if let Some(standalone) = &mut self.standalone {
-            standalone.check_duplicates(&mut self.outbox, now);
-        }
         self.outbox.clean_up(now)
     }
 
@@ -260,9 +211,9 @@ impl AlertLane {
         self.outbox.take_save_request()
     }
 
-    /// Returns the change that saves its destination. `position`: in the journal, if a program reads one.
-    pub(crate) fn record(&self, position: Position) -> Change {
-        LaneRecord::new(position, self.destination().clone()).put(alerts_key(self.outbox.integration()))
+    /// Returns the change that saves its destination.
+    pub(crate) fn record(&self) -> Change {
+        LaneRecord::new(Position::START, self.destination().clone()).put(alerts_key(self.outbox.integration()))
     }
 
     /// Gives the deliveries of issues new IDs, and returns the change that saves this. Call it before the first delivery.
@@ -339,6 +290,3 @@ impl AlertLane {
         self.outbox.is_flushed(now)
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -48,7 +48,6 @@ pub struct Gate {
     failed_at: Option<DateTime<Utc>>,
     shut: Option<Shut>,
     last_error: Option<SinkError>,
-    checks_rejections: bool,
     /// The number of accepted events.
     accepted: u64,
     /// Since when the service has rejected events and accepted none, and its last response.
@@ -134,20 +133,9 @@ impl Gate {
             failed_at: None,
             shut: None,
             last_error: None,
-            checks_rejections: false,
             accepted: 0,
             rejecting: None,
         }
-    }
-
-    /// Lets a rejected event become a dead letter only if the service accepts others, as the router does. Until then the
-    /// event waits, and the integration is failing. By default, each rejection is final.
-    pub fn with_rejection_checks(self) -> Self {
-        Self { checks_rejections: true, ..self }
-    }
-
-    pub(crate) fn checks_rejections(&self) -> bool {
-        self.checks_rejections
     }
 
     /// Returns the number of accepted events.

@@ -20,7 +20,6 @@ use super::responses::Responses;
 use super::rise::Rise;
 use super::services::shared_incident;
 use super::{Effects, Hold, HoldReason, Holds, Placement, RecipientState, Singles, as_issue, closes, is_group};
-use crate::deprecated::Standalone;
 use crate::lane::Progress;
 use crate::{AlertLane, Gate, Integration, failed_integration, later};
 
@@ -45,9 +44,6 @@ impl<'a> Recipient<'a> {
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.is_whole = lane.outbox.profile().has_whole_groups();
         state.groups.is_pager = lane.outbox.profile().keeps() == Keeps::Alerts;
-        if let Some(singles) = lane.standalone.as_mut().and_then(Standalone::hand_over) {
-            state.resume(singles);
-        }
         Self { integration, lane, state, responses: Responses::NONE, is_failing: false, is_rejecting: false }
     }
 
@@ -85,7 +81,6 @@ impl<'a> Recipient<'a> {
             marked.extend(self.state.escalations.scheduled().cloned());
         }
         marked.extend(self.lane.outbox.take_rerouted());
-        marked.extend(self.lane.standalone.iter_mut().flat_map(Standalone::take_marked));
         marked
     }
 
@@ -354,9 +349,8 @@ impl<'a> Recipient<'a> {
     }
 
     /// Passes a single issue to the outbox, and decides on it.
-    fn put_single(&mut self, event: &Arc<Event>, mut placement: Placement, now: DateTime<Utc>) {
+    fn put_single(&mut self, event: &Arc<Event>, placement: Placement, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
-        placement.is_held |= self.lane.has_own_hold(&issue.key);
         let outbox = &mut self.lane.outbox;
         match outbox.progress(issue) {
             // Only its route or its hold may have changed.

@@ -33,13 +33,6 @@ pub struct Selection {
 }
 
 impl Selection {
-    /// Returns when an issue escalates, unless it is acknowledged or ends before; `None` without `escalate_after`.
-    ///
-    /// It counts from the start of this episode. An issue that flaps can escalate earlier.
-    pub fn escalates_at(&self, issue: &IssueEvent) -> Option<DateTime<Utc>> {
-        self.escalates_from(issue.episode.opened_at().unwrap_or(issue.opened_at))
-    }
-
     /// Returns the end of `escalate_after` if it counts from `start`; `None` without it.
     #[doc(hidden)]
     pub fn escalates_from(&self, start: DateTime<Utc>) -> Option<DateTime<Utc>> {

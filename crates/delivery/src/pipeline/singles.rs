@@ -15,9 +15,8 @@ use super::single::Single;
 use super::thread::{Placement, Thread as _};
 use super::timers::Timers;
 use super::{HoldReason, as_issue, closes, is_group};
-use crate::Events;
 use crate::lane::{Outbox, Progress, Subject};
-use crate::{Subscription, Timing, sooner};
+use crate::{AlertLane, Events, Subscription, Timing, sooner};
 
 /// The single issues that have an episode in the outbox.
 #[derive(Debug, Default)]
@@ -79,13 +78,9 @@ impl Singles {
         }
     }
 
-    /// Continues the issues that the outbox has restored. `events`: their last events.
-    pub(crate) fn resume(
-        events: &Events,
-        subscription: &Subscription,
-        outbox: &mut Outbox,
-        now: DateTime<Utc>,
-    ) -> Self {
+    /// Continues the issues that a lane has restored. `events`: their last events.
+    pub(crate) fn resume(events: &Events, lane: &mut AlertLane, now: DateTime<Utc>) -> Self {
+        let AlertLane { outbox, subscription, .. } = lane;
         let mut singles = Self::default();
         let name = |last: Progress<'_>| Some(Subject::Issue(last.key()?.clone()).record(last.episode()));
         for event in outbox.last_episodes().filter_map(|last| events.get(&name(last)?)) {
@@ -116,7 +111,7 @@ impl Singles {
     }
 
     /// Sets whether a mute or an inhibition holds an issue.
-    pub(crate) fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
+    fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(single) = self.all.get_mut(issue) else { return };
         single.placement.is_held = has_hold;
         self.update_hold(issue, outbox, now);
@@ -124,7 +119,7 @@ impl Singles {
     }
 
     /// Ends the hold of a duplicate if no other alert covers it any more.
-    pub(crate) fn check_duplicate(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+    pub(super) fn check_duplicate(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
         if let Some(single) = self.all.get(issue).filter(|single| single.duplicate != Duplicate::No) {
             self.set_hold(issue, single.placement.is_held, outbox, now);
         }
@@ -154,7 +149,7 @@ impl Singles {
         outbox.progress(issue).or_else(continued).is_some_and(|it| it.delivered().severity() >= Some(issue.severity))
     }
 
-    /// Forgets the groups, which count as single issues in a lane without a pipeline.
+    /// Forgets the groups, which [`resume`](Self::resume) has adopted like single issues.
     pub(super) fn without_groups(mut self) -> Self {
         self.all.retain(|key, _| !is_group(key));
         self

@@ -51,32 +51,12 @@ impl SavedLanes {
         })
     }
 
-    /// Loads the deliveries, and adds the changes that this causes. `is_changing`: whether earlier changes of them are not
-    /// saved yet.
+    /// Loads the deliveries, and adds the changes that this causes. Also returns the issues for `RecipientState::resume`.
+    /// `is_changing`: whether earlier changes of them are not saved yet.
     ///
     /// # Errors
     /// When the state cannot be read.
     pub async fn load(
-        state: &dyn StateStore,
-        integration: &Integration,
-        events: &Events,
-        removed: &mut RemovedIntegrations,
-        is_changing: bool,
-        now: DateTime<Utc>,
-        changes: &mut Vec<Change>,
-    ) -> Result<Self, StoreError> {
-        let (saved, singles) =
-            Self::load_for_pipeline(state, integration, events, removed, is_changing, now, changes).await?;
-        Ok(Self { alerts: saved.alerts.into_standalone(singles), ..saved })
-    }
-
-    /// Like [`load`](Self::load), for a lane that works only with a pipeline. Also returns the issues for
-    /// `RecipientState::resume`.
-    ///
-    /// # Errors
-    /// When the state cannot be read.
-    #[doc(hidden)]
-    pub async fn load_for_pipeline(
         state: &dyn StateStore,
         integration: &Integration,
         events: &Events,
@@ -110,12 +90,11 @@ impl SavedLanes {
         let is_moved = has_moved(saved.as_ref(), integration);
         let is_known = saved.is_some() && !is_moved;
         if is_known {
-            let (restored, unreadable) = alerts.restore(&records, events, now);
-            singles = restored;
-            for error in unreadable {
+            for error in alerts.restore(&records, events, now) {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
+            singles = Singles::resume(events, &mut alerts, now);
             alerts.outbox.set_id_salt(saved.as_ref().and_then(|saved| saved.id_salt));
             alerts.saved = saved;
             changes.extend(alerts.hand_over(integration, events.values().cloned(), now));
@@ -129,6 +108,8 @@ impl SavedLanes {
                 let mut former = new_lane(integration);
                 former.saved = saved;
                 former.restore(&records, events, now);
+                // This drops the closes that need no message.
+                Singles::resume(events, &mut former, now);
                 alerts.take_waiting(&former, now);
             }
             start(&mut alerts, integration, records, now, changes);
@@ -137,7 +118,7 @@ impl SavedLanes {
         Ok((Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved }, singles))
     }
 
-    /// Like [`load_for_pipeline`](Self::load_for_pipeline), for an integration that does not continue its running lane.
+    /// Like [`load`](Self::load), for an integration that does not continue its running lane.
     /// The retention is empty, because the running one continues. `durable` is the `state` without its unsaved changes.
     ///
     /// # Errors

@@ -15,9 +15,9 @@ use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, IssueEvent};
 use tidegate_store::{Change, EventLog, Position, StateStore, StoreError, StoreErrorKind};
 
-pub(crate) use self::format_1::{BOOK, Converted, KeyRecord, NOTE};
+pub(crate) use self::format_1::{BOOK, Converted, NOTE};
 use self::format_1::{Book, Note};
-pub(crate) use self::lane::JournalLane;
+use self::lane::JournalLane;
 use crate::error::store_error;
 use crate::lane::hash;
 use crate::saved::events::{SourcePosition, save_issue};
@@ -203,7 +203,7 @@ impl Reader {
         for JournalLane { alerts, .. } in &mut self.lanes {
             alerts.outbox.save_all();
             alerts.take_changes(0, changes);
-            changes.push(alerts.record(Position::START));
+            changes.push(alerts.record());
         }
     }
 }

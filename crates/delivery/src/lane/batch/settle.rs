@@ -21,7 +21,7 @@ impl BatchLane {
     ) {
         let cursor = self.cursor();
         let Some(batch) = self.tickets.remove(&ticket) else { return };
-        let is_rejection_final = !gate.checks_rejections() || self.profile.has_exact_rejections();
+        let is_rejection_final = self.profile.has_exact_rejections();
         let outcomes = Outcomes::new(result, batch.len(), Payload::Bulk, is_rejection_final, gate, now);
         let rejection = batch.front().map(|run| self.search.first_rejection(run.first()));
         let mut last_accepted = None;

@@ -43,6 +43,12 @@ impl Rig {
         Self::with(Profile::new("archive").with_batch(3), Policy::new().with_linger(Duration::ZERO))
     }
 
+    /// Like [`new`](Self::new), but a rejected line becomes a dead letter at once.
+    fn with_exact_rejections() -> Self {
+        let profile = Profile::new("archive").with_batch(3).with_exact_rejections();
+        Self::with(profile, Policy::new().with_linger(Duration::ZERO))
+    }
+
     #[expect(clippy::needless_pass_by_value, reason = "tests make both in place")]
     fn with(profile: Profile, policy: Policy) -> Self {
         let start = Position::new(1);

@@ -50,7 +50,7 @@ impl Outbox {
         let Some(Call { began, deliveries, .. }) = self.calls.remove(&ticket) else { return changes };
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
-        let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, !gate.checks_rejections(), gate, now);
+        let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, false, gate, now);
         // A service can reject every new alert, and still accept closes and acknowledgements. A recovery may need no request.
         let is_handled =
             |issue: &IssueEvent| issue.is_closed() || issue.waits_to_close() || issue.acknowledgement().is_some();
@@ -221,8 +221,7 @@ impl Outbox {
                 self.forget_passed(ended.id, episode);
             }
         }
-        let verdict =
-            if gate.checks_rejections() { self.judge(&ended, earlier, gate) } else { AfterRejection::DeadLetter };
+        let verdict = self.judge(&ended, earlier, gate);
         let entry = &mut self.entries[ended.id];
         if verdict != AfterRejection::SendPlain && !is_response {
             let Episode { rejected_at, delivered, .. } = entry.episode_or_new(episode);
@@ -231,7 +230,7 @@ impl Outbox {
                 self.rejections.have_others_passed(ended.id, gate.accepted(), self.last_accepted);
         }
         match verdict {
-            AfterRejection::DeadLetter => return Some(self.give_up(ended, reason, gate.checks_rejections())),
+            AfterRejection::DeadLetter => return Some(self.give_up(ended, reason)),
             AfterRejection::Wait(wait) => {
                 entry.not_before = Some(later(ended.at, wait));
                 gate.record_rejections(&reason, ended.at);
@@ -276,8 +275,8 @@ impl Outbox {
         }
     }
 
-    /// Returns the dead letter of a rejected event. `keeps_pages`: an event that notifies people is still retried.
-    fn give_up(&mut self, ended: Ended, reason: Reason, keeps_pages: bool) -> Change {
+    /// Returns the dead letter of a rejected event. An event that notifies people is still retried.
+    fn give_up(&mut self, ended: Ended, reason: Reason) -> Change {
         let earlier = self.rejections.letter(ended.id);
         self.rejected += u64::from(earlier.is_none());
         let before = self.again.settled(ended.delivery.id).or(earlier);
@@ -289,7 +288,7 @@ impl Outbox {
             && self.entries[ended.id].episodes.len() == 1;
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.responded(ended, None),
-            Some(purpose) if keeps_pages && (purpose.notifies() || closes_incident) => {
+            Some(purpose) if purpose.notifies() || closes_incident => {
                 let wait = self.rejections.keep_page(ended.id, letter.id, Ticket(self.next_ticket));
                 let entry = &mut self.entries[ended.id];
                 entry.not_before = Some(later(ended.at, wait));

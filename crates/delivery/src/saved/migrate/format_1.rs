@@ -66,7 +66,7 @@ impl Record for Lane {
 
 /// The delivery state of an issue or notification.
 #[derive(Deserialize)]
-pub(crate) struct KeyRecord {
+pub(super) struct KeyRecord {
     subject: KeySubject,
     /// The record contains the journal before this position.
     pub(super) from: Position,
@@ -113,7 +113,7 @@ impl Record for KeyRecord {
 }
 
 impl KeyRecord {
-    pub(crate) fn subject(&self) -> Subject {
+    pub(super) fn subject(&self) -> Subject {
         match &self.subject {
             KeySubject::Issue(key) => Subject::Issue(key.clone()),
             KeySubject::Notification(id) => Subject::Notification(hash(id)),
@@ -127,7 +127,7 @@ impl KeyRecord {
     }
 
     /// Returns the episodes with something left to send, now or later.
-    pub(crate) fn episodes(&self, destination: &Name) -> Vec<(EpisodeId, Delivered, Option<Waiting>)> {
+    pub(super) fn episodes(&self, destination: &Name) -> Vec<(EpisodeId, Delivered, Option<Waiting>)> {
         let salts = self.salts.iter().copied().chain(std::iter::repeat(0));
         let waiting = self.pending.iter().zip(salts).map(|(event, salt)| Waiting::new(Arc::clone(event), salt));
         let mut episodes: Vec<(EpisodeId, Delivered, Option<Waiting>)> =

@@ -8,15 +8,17 @@ use tidegate_store::{Position, Space, StateStore, StoreError};
 use super::format_1::{KeyRecord, Lane};
 use crate::Integration;
 use crate::lane::{AlertLane, Stamp, Subject, alerts_key};
-use crate::pipeline::Singles;
+use crate::pipeline::{Placement, Singles};
 use crate::saved::record::Record;
 
 /// Reads a journal for one integration.
 #[derive(Debug)]
-pub(crate) struct JournalLane {
-    pub(crate) alerts: AlertLane,
+pub(super) struct JournalLane {
+    pub(super) alerts: AlertLane,
+    /// Decides on the issues. The saved outbox must not have a close that needs no message.
+    singles: Singles,
     /// Events before this position are known.
-    pub(crate) position: Position,
+    position: Position,
     /// Issue events before this position are known.
     issues_from: Position,
     /// The same for single issues and notifications.
@@ -26,10 +28,6 @@ pub(crate) struct JournalLane {
 }
 
 impl JournalLane {
-    pub(crate) fn new(alerts: AlertLane, position: Position, issues_from: Position) -> Self {
-        Self { alerts, position, issues_from, known: HashMap::new(), closed: HashSet::new() }
-    }
-
     /// Restores the lane of an integration; `None` if it had none.
     pub(super) async fn load(
         state: &dyn StateStore,
@@ -49,9 +47,9 @@ impl JournalLane {
             },
         };
         let subscription = integration.subscription().clone();
-        let alerts = AlertLane::new(name.clone(), subscription, profile, integration.policy())
-            .into_standalone(Singles::default());
-        let mut lane = Self::new(alerts, position, issues_from);
+        let alerts = AlertLane::new(name.clone(), subscription, profile, integration.policy());
+        let singles = Singles::default();
+        let mut lane = Self { alerts, singles, position, issues_from, known: HashMap::new(), closed: HashSet::new() };
         for (key, bytes) in state.load(Space::Key, &key_prefix(name, profile.destination())).await? {
             match KeyRecord::read(&key, &bytes) {
                 Ok(record) => lane.restore(&record, now),
@@ -62,25 +60,37 @@ impl JournalLane {
         Ok(Some(lane))
     }
 
-    pub(crate) fn restore(&mut self, record: &KeyRecord, now: DateTime<Utc>) {
+    fn restore(&mut self, record: &KeyRecord, now: DateTime<Utc>) {
         let subject = record.subject();
         self.closed.extend(record.closed());
         self.known.insert(subject.clone(), record.from);
         for (episode, delivered, waiting) in record.episodes(self.alerts.destination()) {
             self.alerts.outbox.restore_episode(subject.clone(), episode, delivered, waiting, now);
         }
-        self.alerts.run_standalone(now);
+        let AlertLane { outbox, subscription, .. } = &mut self.alerts;
+        self.singles.decide_due(&outbox.take_progressed(), subscription, outbox, now);
     }
 
     /// Offers an event of the journal, unless it is known.
-    pub(crate) fn read(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
+    pub(super) fn read(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
         let (Some(subject), stamp) = (Subject::of(event), Stamp::of(event)) else { return };
         let from = if matches!(subject, Subject::Issue(_)) { self.issues_from } else { Position::START };
         let from = from.max(self.position).max(self.known.get(&subject).copied().unwrap_or_default());
         // It was sent before the journal had it.
         let is_known = self.alerts.outbox.last_order(&subject, stamp.episode).is_some_and(|order| order >= stamp.order);
         if position >= from && !is_known && !self.closed.contains(&stamp.episode) {
-            self.alerts.offer(event, now);
+            self.offer(event, now);
+        }
+    }
+
+    /// Format 1 had no groups, so each issue is a single one.
+    fn offer(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
+        let Event::Issue(issue) = &**event else { return self.alerts.offer(event, now) };
+        if self.alerts.takes(event) {
+            let AlertLane { outbox, subscription, .. } = &mut self.alerts;
+            let timing = subscription.timing(outbox.policy(), issue);
+            Singles::put(event, &timing, outbox, now);
+            self.singles.update(event, Placement { timing, ..Placement::default() }, outbox, now);
         }
     }
 }

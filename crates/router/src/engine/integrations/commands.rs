@@ -86,7 +86,7 @@ impl Integrations {
             SavedLanes::load_without_alerts(state, state.store, &integration, &self.removed, now, changes).await?
         } else {
             let (removed, is_changing) = (&mut self.removed, !save.unsaved.is_empty());
-            SavedLanes::load_for_pipeline(state, &integration, events, removed, is_changing, now, changes).await?
+            SavedLanes::load(state, &integration, events, removed, is_changing, now, changes).await?
         };
         let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
         if !is_known {
@@ -120,8 +120,7 @@ impl Integrations {
     }
 
     fn new_gate(&mut self, integration: &Integration) -> Gate {
-        let mut gate =
-            Gate::new(integration.profile(), integration.policy(), self.random.fork()).with_rejection_checks();
+        let mut gate = Gate::new(integration.profile(), integration.policy(), self.random.fork());
         if let Some(error) = integration.failure() {
             gate.failed(error, self.stores.clock.now());
         }

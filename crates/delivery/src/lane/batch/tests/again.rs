@@ -17,7 +17,7 @@ impl Rig {
 
 /// One line, rejected; the cursor is behind it.
 fn with_a_letter() -> Rig {
-    let mut rig = Rig::new();
+    let mut rig = Rig::with_exact_rejections();
     rig.offer();
     let sent = rig.sent();
     rig.settle(&sent, Ok(vec![rejected()]));

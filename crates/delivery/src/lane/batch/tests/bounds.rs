@@ -98,7 +98,7 @@ fn what_is_settled_behind_something_that_is_not_takes_hardly_any_room() {
 #[test]
 fn dead_letters_that_wait_to_be_saved_are_bounded() {
     let policy = Policy::new().with_buffer_bytes(4_000).with_linger(Duration::ZERO);
-    let mut rig = Rig::with(Profile::new("archive"), policy);
+    let mut rig = Rig::with(Profile::new("archive").with_exact_rejections(), policy);
     let mut letters = Vec::new();
     let mut rejected = 0;
     while rig.lane.room() > 0 {

@@ -58,7 +58,7 @@ fn each_item_has_its_own_outcome() {
 
 #[test]
 fn a_reject_is_a_dead_letter_that_is_durable_before_the_cursor_passes_it() {
-    let mut rig = Rig::new();
+    let mut rig = Rig::with_exact_rejections();
     rig.offer();
     let sent = rig.sent();
     rig.settle(&sent, Ok(vec![rejected()]));

@@ -1,22 +1,48 @@
+//! A pipeline with one lane, driven as the router does it.
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
+use tidegate_base::Random;
+use tidegate_detect::Ledger;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Notification, Severity};
-use tidegate_sink::{Keeps, Outcome, Profile, Rate, Receipt, SinkErrorKind};
+use tidegate_sink::{Delivery, Keeps, Outcome, Probe, Profile, Rate, Receipt, Sink, SinkError, SinkErrorKind};
 use tidegate_store::Change;
 use tidegate_testkit::sample::{self, Episode};
 
-use super::{AlertLane, Next, Unsaved};
+use super::{Pipeline, Recipient, RecipientState, SavedGroups, Singles, as_issue};
 use crate::lane::fixture::{Sent, at, event, failure, gate};
-use crate::lane::{Gate, Subject};
-use crate::pipeline::Singles;
-use crate::{Events, MuteMatcher, Policy, Subscription};
+use crate::lane::{AlertLane, Gate, Next, Subject, Unsaved};
+use crate::{Events, Integration, Mute, MuteMatcher, Policy, Subscription};
 
-/// A lane, whose events are saved with the save that has their number.
+/// A sink that is never called, because the tests take the deliveries from the lane.
+struct OnlyProfile(Profile);
+
+#[async_trait]
+impl Sink for OnlyProfile {
+    fn profile(&self) -> &Profile {
+        &self.0
+    }
+
+    async fn deliver(&self, _: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        unreachable!()
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        unreachable!()
+    }
+}
+
+/// Its events are saved with the save that has their number.
 struct Fixture {
+    integration: Integration,
+    ledger: Ledger,
+    pipeline: Pipeline,
+    state: RecipientState,
     lane: AlertLane,
     gate: Gate,
     saved: Vec<Change>,
@@ -24,19 +50,49 @@ struct Fixture {
 
 impl Fixture {
     fn new(profile: &Profile) -> Self {
+        Self::restored(profile, Vec::new(), &Events::new())
+    }
+
+    /// Starts with the records in `saved`, and the last event of each episode.
+    fn restored(profile: &Profile, saved: Vec<Change>, events: &Events) -> Self {
         let subscription = Subscription::new([EventKind::Issue, EventKind::Notification]);
-        let lane =
-            AlertLane::new("ops".into(), subscription, profile, &Policy::new()).into_standalone(Singles::default());
-        Self { lane, gate: gate(profile), saved: Vec::new() }
+        let integration = Integration::new("ops", OnlyProfile(profile.clone()), subscription.clone());
+        let mut ledger = Ledger::new(Random::seeded(1));
+        ledger.restore(events.values().filter_map(|event| as_issue(event)).filter(|it| !it.is_closed()).cloned());
+        let mut lane = AlertLane::new("ops".into(), subscription, profile, &Policy::new());
+        assert!(lane.restore(&records(saved.clone()), events, at(0)).is_empty());
+        let singles = Singles::resume(events, &mut lane, at(0));
+        let mut state = SavedGroups::default().claim(&integration, &lane, false, &ledger);
+        state.resume(singles);
+        let mut pipeline = Pipeline::new(Vec::new(), &ledger, Random::seeded(1));
+        pipeline.mark_all(&ledger);
+        Self { integration, ledger, pipeline, state, lane, gate: gate(profile), saved }
+    }
+
+    fn decide(&mut self, durable: u64, now: DateTime<Utc>) {
+        let recipient = Recipient::new(&self.integration, &mut self.lane, &mut self.state);
+        self.pipeline.run(&mut [recipient], &self.ledger, durable, now);
+    }
+
+    fn save(&mut self, number: u64, now: DateTime<Utc>) {
+        self.decide(number.saturating_sub(1), now);
+        self.lane.take_changes(number, &mut self.saved);
     }
 
     fn offer(&mut self, event: &Arc<Event>, number: u64, now: DateTime<Utc>) {
-        self.lane.offer(event, now);
-        self.lane.take_changes(number, &mut self.saved);
+        match as_issue(event) {
+            Some(issue) => {
+                self.ledger.fold(issue);
+                self.pipeline.observe(issue.clone());
+            }
+            None => self.lane.offer(event, now),
+        }
+        self.save(number, now);
     }
 
     /// Returns the next delivery. All saves up to `durable` are durable.
     fn next(&mut self, durable: u64, now: DateTime<Utc>) -> Option<Sent> {
+        self.decide(durable, now);
         match self.lane.next(&mut self.gate, durable, Unsaved::Wait, now) {
             Next::Deliver(ticket, batch) => Some(Sent { ticket, batch }),
             Next::Wait(_) => None,
@@ -44,16 +100,15 @@ impl Fixture {
     }
 
     fn mute(&mut self, is_muted: bool, number: u64) {
-        let mutes = if is_muted { vec![MuteMatcher::new().with_kind("disk-usage")] } else { Vec::new() };
-        #[allow(deprecated, reason = "it sets the same hold as the pipeline")]
-        self.lane.set_mutes(mutes, at(0));
-        self.lane.take_changes(number, &mut self.saved);
+        let mute = Mute::new("disks", MuteMatcher::new().with_kind("disk-usage"), at(0), at(99_999));
+        self.pipeline.set_mutes(if is_muted { vec![mute] } else { Vec::new() }, &self.ledger);
+        self.save(number, at(0));
     }
 
     fn accept(&mut self, sent: &Sent, number: u64, now: DateTime<Utc>) {
         let outcomes = Ok(vec![Outcome::Accepted(None); sent.batch.len()]);
         self.lane.settle(sent.ticket, outcomes, &mut self.gate, now);
-        self.lane.take_changes(number, &mut self.saved);
+        self.save(number, now);
     }
 }
 
@@ -140,10 +195,8 @@ fn after_a_restart_the_open_episode_is_the_last() {
     fixture.accept(&open, 0, at(0));
     offer(&mut fixture, first.close());
     offer(&mut fixture, second.open());
-    let records = records(fixture.saved);
 
-    let mut fixture = Fixture::new(&Profile::new("ops"));
-    assert!(fixture.lane.restore_standalone(&records, &events, at(0)).is_empty());
+    let mut fixture = Fixture::restored(&Profile::new("ops"), fixture.saved, &events);
     let close = fixture.next(0, at(0)).expect("it waits");
     assert_eq!(close.said(), ["disk-usage 2 closed"]);
     fixture.accept(&close, 0, at(0));
@@ -175,24 +228,19 @@ fn a_mute_delays_opens_and_updates_and_no_close() {
 fn a_muted_issue_counts_as_sent_only_after_its_mute() {
     let issue = episode(1);
     let name = Subject::Issue(issue.open().key).record(issue.open().episode);
-    let restart = |fixture: Fixture, last: IssueEvent| {
-        let mut restarted = Fixture::new(&Profile::new("ops"));
-        let events = Events::from([(name.clone(), event(last))]);
-        assert!(restarted.lane.restore_standalone(&records(fixture.saved.clone()), &events, at(0)).is_empty());
-        restarted.saved = fixture.saved;
-        restarted
+    let restart = |saved: Vec<Change>, last: IssueEvent| {
+        Fixture::restored(&Profile::new("ops"), saved, &Events::from([(name.clone(), event(last))]))
     };
     let mut fixture = Fixture::new(&Profile::new("ops"));
     fixture.mute(true, 0);
     fixture.offer(&event(issue.open()), 0, at(0));
-    let saved = fixture.saved.clone();
-    assert!(restart(fixture, issue.close()).next(9, at(1)).is_none(), "it closed unseen");
+    assert!(restart(fixture.saved.clone(), issue.close()).next(9, at(1)).is_none(), "it closed unseen");
 
-    let mut fixture = restart(Fixture { saved, ..Fixture::new(&Profile::new("ops")) }, issue.open());
+    let mut fixture = restart(fixture.saved, issue.open());
     assert!(fixture.next(9, at(1)).is_none(), "the record says that it was not sent");
     fixture.lane.take_changes(10, &mut fixture.saved);
     assert!(!fixture.next(10, at(1)).expect("saved").only().maybe_applied);
-    assert!(restart(fixture, issue.open()).next(0, at(1)).expect("it waits").only().maybe_applied);
+    assert!(restart(fixture.saved, issue.open()).next(0, at(1)).expect("it waits").only().maybe_applied);
 }
 
 #[test]
@@ -266,7 +314,7 @@ fn an_untouched_event_records_the_error_that_ended_its_call() {
         fixture.offer(&event(Notification::new(id, "backup", "Done.", at(0))), 1, at(0));
     }
     let sent = fixture.next(1, at(0)).expect("a call");
-    let error = tidegate_sink::SinkError::new(SinkErrorKind::Unavailable, "503");
+    let error = SinkError::new(SinkErrorKind::Unavailable, "503");
     let outcomes = vec![Outcome::Failed(error), Outcome::Untouched];
     let changes = fixture.lane.settle(sent.ticket, Ok(outcomes), &mut fixture.gate, at(0));
     let words = |change: Change| serde_json::from_slice::<crate::Attempt>(&change.value?).ok()?.words;
