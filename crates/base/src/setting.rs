@@ -31,7 +31,7 @@ use std::time::Duration;
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
 
 use crate::Secret;
-use crate::author::{Author, Tenancy};
+use crate::author::Author;
 use crate::units::{parse_duration, parse_size};
 
 /// Names of the newtypes below. A deserializer may treat them specially, as `tidegate-config` does to resolve paths.
@@ -216,13 +216,6 @@ impl<'de> Deserialize<'de> for SizeConfig {
             TextVisitor { expected: "a size in quotes, such as \"64MiB\"", parse: |text| parse_size(text).map(Self) };
         deserializer.deserialize_newtype_struct(marker::SIZE, visitor)
     }
-}
-
-/// Runs `read`, in which each [`PathConfig`] is an error.
-#[doc(hidden)]
-#[deprecated(since = "0.1.7", note = "use `Registry::tenant_integration`")]
-pub fn without_paths<T>(read: impl FnOnce() -> T) -> T {
-    Author::Tenant(Tenancy::default()).read(read)
 }
 
 impl<'de> Deserialize<'de> for PathConfig {

@@ -12,10 +12,6 @@ mod pods;
 pub(crate) mod title;
 mod trend;
 
-#[expect(deprecated, reason = "former names stay available")]
-pub use crate::deprecated::incidents::{Incident, incident, outlasts_incident};
-#[expect(deprecated, reason = "former names stay available")]
-pub use crate::deprecated::{GOSSIP_KINDS, MACHINE_KINDS, METRICS_KINDS, TARGET_KINDS};
 pub use consumers::ConsumerStatus;
 #[doc(hidden)]
 pub use consumers::Consumers;

@@ -70,7 +70,6 @@ mod compose;
 mod consensus;
 mod consumer_reading;
 mod coverage;
-mod deprecated;
 mod detector;
 mod disk_full;
 mod error;
@@ -116,8 +115,6 @@ pub use cluster::{ClusterRound, ClusterRounds};
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 pub use coverage::{Coverage, CoverageLine, CoverageState};
 #[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};

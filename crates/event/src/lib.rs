@@ -40,7 +40,6 @@ mod attachments;
 mod cluster;
 mod control_plane;
 mod cursor;
-mod deprecated;
 mod encoded_labels;
 mod error;
 mod event;
@@ -96,8 +95,6 @@ pub use cluster::{
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
 #[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::ControlPlane;
 pub use error::{EventError, EventErrorKind};
 pub use event::{Event, EventKind};
 pub use fields::Fields;

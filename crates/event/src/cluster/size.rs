@@ -32,10 +32,6 @@ pub struct ClusterSize {
     /// The `ClusterSize` of the leader, if the user may read it. The leader shuts down the voters beyond it.
     #[serde(skip)]
     pub of_leader: Option<usize>,
-    /// The same as [`of_leader`](Self::of_leader).
-    #[deprecated(note = "use `of_leader`; the gossip does not show how many followers a leader has")]
-    #[serde(skip)]
-    pub at_most: Option<usize>,
     /// Whether the gossip has shown signs of further nodes.
     #[serde(rename = "in_doubt")]
     pub is_in_doubt: bool,

@@ -69,15 +69,6 @@ macro_rules! assert_rules_needed {
 
 pub use crate::assert_rules_needed;
 
-/// Converts a failure of `kind` to a rejection.
-#[deprecated(note = "a rejected event is retried; use `dropped`")]
-pub fn rejected(outcome: Outcome, kind: SinkErrorKind) -> Outcome {
-    match outcome {
-        Outcome::Failed(error) if error.kind() == kind => Outcome::Rejected(Reason::new("rejected for the test")),
-        outcome => outcome,
-    }
-}
-
 /// Converts a failure of `kind` to a success, so that the event is lost.
 pub fn dropped(outcome: Outcome, kind: SinkErrorKind) -> Outcome {
     match outcome {

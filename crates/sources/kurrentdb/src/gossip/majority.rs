@@ -41,8 +41,8 @@ impl Majority {
         };
     }
 
-    #[expect(deprecated, reason = "programs may still read `at_most`")]
     pub(super) fn complete(&self, size: &mut ClusterSize) {
-        (size.of_processes, size.of_leader, size.at_most) = (self.of_processes, self.of_leader, self.of_leader);
+        size.of_processes = self.of_processes;
+        size.of_leader = self.of_leader;
     }
 }
