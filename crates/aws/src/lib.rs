@@ -44,7 +44,6 @@ mod chain;
 mod config;
 mod connection;
 mod credentials;
-mod deprecated;
 mod failure;
 mod flow;
 mod meaning;
@@ -60,9 +59,6 @@ mod transport;
 pub use builder::AwsBuilder;
 pub use config::AwsConfig;
 pub use connection::AwsConnection;
-#[doc(hidden)]
-#[allow(deprecated, reason = "the former names are deprecated")]
-pub use deprecated::{AwsError, AwsErrorKind, Suspicion, Verdict};
 pub use failure::AwsFailure;
 #[doc(hidden)]
 pub use flow::{Concurrency, Quota};

@@ -80,7 +80,6 @@
 mod accelerated;
 mod builder;
 mod cluster;
-mod deprecated;
 mod error;
 mod names;
 mod nodes;
@@ -93,9 +92,6 @@ mod time;
 pub use accelerated::Accelerated;
 pub use builder::ClusterBuilder;
 pub use cluster::Cluster;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::Hurried;
 pub use error::{SimulatedError, SimulatedErrorKind};
 pub use progress::{Moment, Progress, Scene};
 pub use recording::{Recorder, Recording};

@@ -44,7 +44,6 @@ pub struct Profile {
     updates: Updates,
     has_whole_groups: bool,
     has_mute_notes: bool,
-    checks_acknowledgements: bool,
     has_shared_ids: bool,
     has_portable_receipts: bool,
     has_exact_rejections: bool,
@@ -88,7 +87,6 @@ impl Profile {
             updates: Updates::Edit,
             has_whole_groups: false,
             has_mute_notes: false,
-            checks_acknowledgements: false,
             has_shared_ids: false,
             has_portable_receipts: false,
             has_exact_rejections: false,
@@ -327,19 +325,6 @@ impl Profile {
     /// Returns whether the sink gets an edit when an issue is muted. See [`with_mute_notes`](Self::with_mute_notes).
     pub fn has_mute_notes(&self) -> bool {
         self.has_mute_notes && self.updates == Updates::Edit
-    }
-
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.6", note = "it has no effect; remove the call")]
-    pub fn with_acknowledgement_checks(mut self, checks: bool) -> Self {
-        self.checks_acknowledgements = checks;
-        self
-    }
-
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.6", note = "the router does not read it")]
-    pub fn checks_acknowledgements(&self) -> bool {
-        self.checks_acknowledgements
     }
 
     /// Returns whether an update leaves the earlier message unchanged.

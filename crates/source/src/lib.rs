@@ -72,19 +72,12 @@
 
 mod ack;
 mod demand;
-mod deprecated;
 mod error;
 mod inspection;
 mod source;
 
-/// The former name of [`NotAcknowledged`].
-#[doc(hidden)]
-pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
 pub use demand::MetricDemand;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::Taken;
 pub use error::{SourceError, SourceErrorKind};
 pub use inspection::Inspection;
 #[doc(hidden)]

@@ -64,8 +64,6 @@ mod slack;
 mod webhook;
 
 pub use self::alert::{Alert, AlertService};
-#[expect(deprecated, reason = "the old name stays available")]
-pub use self::applied::Telling;
 pub use self::applied::{AppliedEvent, Subject};
 pub use self::batch::{BatchService, Item};
 #[cfg(feature = "cloudwatch")]

@@ -67,7 +67,6 @@
 mod api;
 mod builder;
 mod config;
-mod deprecated;
 mod failing;
 mod pack;
 mod payload;
@@ -78,9 +77,6 @@ mod stream;
 
 pub use builder::CloudWatchLogsBuilder;
 pub use config::CloudWatchLogsConfig;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{CloudWatchLogsError, CloudWatchLogsErrorKind};
 pub use payload::Oversize;
 pub use registration::registration;
 pub use sink::CloudWatchLogs;

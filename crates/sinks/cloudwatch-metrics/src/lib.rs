@@ -71,7 +71,6 @@
 mod body;
 mod builder;
 mod config;
-mod deprecated;
 mod issue;
 mod name;
 mod namespace;
@@ -85,9 +84,6 @@ mod unit;
 
 pub use builder::CloudWatchMetricsBuilder;
 pub use config::CloudWatchMetricsConfig;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{CloudWatchMetricsError, CloudWatchMetricsErrorKind};
 pub use registration::registration;
 pub use sink::CloudWatchMetrics;
 pub use unconfirmed::OnUnconfirmed;

@@ -53,7 +53,6 @@
 mod colour;
 mod config;
 mod console;
-mod deprecated;
 mod escape;
 mod output;
 mod registration;

@@ -78,7 +78,6 @@ mod client;
 mod connectors;
 mod consumers;
 mod cursor;
-mod deprecated;
 mod derived;
 mod error;
 #[cfg(feature = "fuzzing")]

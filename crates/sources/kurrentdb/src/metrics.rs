@@ -96,6 +96,3 @@ pub use missing::{Figure, MissingFigure};
 pub use options::ReaderOptions;
 pub use reader::Reader;
 pub use scrape::{Scrape, Status};
-
-#[expect(deprecated, reason = "former names stay available")]
-pub use crate::deprecated::Untold;

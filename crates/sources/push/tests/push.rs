@@ -7,7 +7,7 @@ use chrono::DateTime;
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
 use tidegate_event::{ControlPlaneEvent, Event, LogRecord, Resource, Sample, Signal};
-use tidegate_source::{Intake, NotTaken, Source, SourceError, SourceErrorKind};
+use tidegate_source::{Intake, NotAcknowledged, Source, SourceError, SourceErrorKind};
 use tidegate_source_push::{Publisher, Push, PushError, PushErrorKind};
 
 type Stream = BoxStream<'static, Result<Intake, SourceError>>;
@@ -112,7 +112,7 @@ fn queued_signals_are_delivered_when_the_source_is_reopened() {
 
     // A router that stops drops unacknowledged intakes.
     drop(intake);
-    assert_eq!(first.now_or_never(), Some(Err(NotTaken)));
+    assert_eq!(first.now_or_never(), Some(Err(NotAcknowledged)));
 
     let mut stream = open(&source);
     let intake = next(&mut stream).expect("the second");

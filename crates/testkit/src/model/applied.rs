@@ -40,10 +40,6 @@ pub struct AppliedEvent {
     pub event: Arc<Event>,
 }
 
-/// An event that a mock has applied.
-#[deprecated(since = "0.1.0", note = "use `AppliedEvent`")]
-pub type Telling = AppliedEvent;
-
 impl AppliedEvent {
     pub(super) fn new(number: u64, delivery: &Delivery) -> Self {
         Self { number, delivery: delivery.id, event: Arc::clone(&delivery.event) }

@@ -159,12 +159,6 @@ impl MessageService {
         events
     }
 
-    /// Returns all events of `episode` from all messages, in order.
-    #[deprecated(since = "0.1.0", note = "use `events`")]
-    pub fn tellings(&self, episode: EpisodeId) -> Vec<AppliedEvent> {
-        self.events(episode)
-    }
-
     /// Returns the episodes whose last event is open, sorted. Earlier messages do not count.
     pub fn open(&self) -> Vec<EpisodeId> {
         let service = self.0.service();

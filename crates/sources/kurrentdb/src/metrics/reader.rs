@@ -162,8 +162,6 @@ impl Reader {
         if self.options.is_standard {
             scrape.samples.extend(standard.samples);
             scrape.missing = standard.missing;
-            #[expect(deprecated, reason = "the field is kept for existing users")]
-            scrape.untold.clone_from(&scrape.missing);
         }
         self.last_count = scrape.samples.len();
         Ok(scrape)

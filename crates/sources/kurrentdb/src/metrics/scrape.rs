@@ -19,9 +19,6 @@ pub struct Scrape {
     /// The standard figures that the server does not report and no option provides, each once. Empty if standard
     /// samples are disabled.
     pub missing: Vec<MissingFigure>,
-    /// The former name of `missing`.
-    #[deprecated(since = "0.1.0", note = "use `missing`")]
-    pub untold: Vec<MissingFigure>,
     /// The current status of each component of the server (`Node`, `Index`, `Scavenge`), by name.
     pub statuses: Vec<Status>,
     /// The number of invalid lines.
