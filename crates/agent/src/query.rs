@@ -35,13 +35,15 @@ impl Settings {
         let (created, has_errors) = dir.map(|dir| valid_integrations(dir, registry)).unwrap_or_default();
         planned.extend(created);
         if errors.is_some() || has_errors {
-            screen
-                .say(format!("note: integrations with errors are left out; `{}` lists the errors\n", command("check")));
+            screen.print(format!(
+                "note: integrations with errors are left out; `{}` lists the errors\n",
+                command("check")
+            ));
         }
         let alerts = config.map(|config| config.alert_settings(registry)).transpose();
         let windows = config.map(|config| config.mutes(registry)).transpose();
         if alerts.is_err() || windows.is_err() {
-            screen.say(format!(
+            screen.print(format!(
                 "note: the mutes or severities of the file are left out; `{}` lists the errors\n",
                 command("check")
             ));

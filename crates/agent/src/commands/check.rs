@@ -62,7 +62,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     if !args.probe {
         return Ok(text + &routing.warnings(&FoundNames::new()) + &warnings);
     }
-    screen.say(text);
+    screen.print(text);
     let integrations = configuration.integrations();
     let kinds = plan.enabled_kinds();
     // The report still reads the detectors of `plan`.
@@ -89,7 +89,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
-        screen.say(round.coverage(plan, args.verbose));
+        screen.print(round.coverage(plan, args.verbose));
         warnings.push_str(&round.rules.report(screen));
         warnings.insert_str(0, &routing.warnings(&round.found_names(plan)));
         warnings.push_str(&round.unused_overrides(plan, &warnings));
@@ -111,7 +111,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     if failures.is_empty() {
         return Ok(warnings);
     }
-    screen.say(warnings);
+    screen.print(warnings);
     Err(Failure::Failed(format!("{} failed the check", failures.join(" and "))))
 }
 
@@ -137,19 +137,19 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, plan: &Plan, scr
         cluster::Probe { inspection, summary: None, is_complete: true }
     } else {
         let Some(inspection) = local::inspect(source, plan, round).await else { return true };
-        screen.say(format!("{name}:\n"));
+        screen.print(format!("{name}:\n"));
         return print(&inspection, None, screen);
     };
-    screen.say(format!("{name}:\n"));
+    screen.print(format!("{name}:\n"));
     let is_cluster = source.kurrentdb().is_some();
     let lacks_data = !inspection.notes.is_empty() || (is_cluster && round.incomplete.contains(name));
     if inspection.failures.is_empty() && is_cluster && round.failing.contains(name) {
-        screen.say("  warning      a request for metrics has failed; the coverage lists the missing data\n");
+        screen.print("  warning      a request for metrics has failed; the coverage lists the missing data\n");
     } else if inspection.failures.is_empty() && !lacks_data {
-        screen.say("  ok           all requests succeed\n");
+        screen.print("  ok           all requests succeed\n");
     } else if inspection.failures.is_empty() && is_cluster {
         let nodes = if is_complete { "all nodes" } else { "the polled nodes" };
-        screen.say(format!("  ok           {nodes} respond; the coverage lists the missing data\n"));
+        screen.print(format!("  ok           {nodes} respond; the coverage lists the missing data\n"));
     }
     // The coverage lists those of a cluster.
     inspection.notes.retain(|_| !is_cluster);
@@ -159,22 +159,22 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, plan: &Plan, scr
 /// Prints the findings of a source, with the `summary` of a cluster. Returns whether it has no failure.
 fn print(inspection: &Inspection, summary: Option<String>, screen: &Screen) -> bool {
     for failure in &inspection.failures {
-        screen.say(format!("  FAILED       {}\n", escape(failure)));
+        screen.print(format!("  FAILED       {}\n", escape(failure)));
     }
     if let Some(summary) = summary {
-        screen.say(format!("  cluster      {}\n", escape(&summary)));
+        screen.print(format!("  cluster      {}\n", escape(&summary)));
     }
     for found in &inspection.found {
-        screen.say(format!("  found        {}\n", escape(found)));
+        screen.print(format!("  found        {}\n", escape(found)));
     }
     for warning in &inspection.warnings {
-        screen.say(format!("  warning      {}\n", escape(warning)));
+        screen.print(format!("  warning      {}\n", escape(warning)));
     }
     for note in &inspection.notes {
-        screen.say(format!("  not measured {}\n", escape(note)));
+        screen.print(format!("  not measured {}\n", escape(note)));
     }
     for advice in &inspection.advice {
-        screen.say(format!("  advice       {}\n", escape(advice)));
+        screen.print(format!("  advice       {}\n", escape(advice)));
     }
     inspection.failures.is_empty()
 }

@@ -50,11 +50,11 @@ pub(crate) async fn run(context: &Context) -> Result<String, Failure> {
     let session = simulation::session(router, Some(page)).await?;
 
     let version = PROGRAM.version();
-    screen.say(format!("{PROGRAM} {version} monitors a simulated KurrentDB cluster. Simulating the last hour...\n"));
+    screen.print(format!("{PROGRAM} {version} monitors a simulated KurrentDB cluster. Simulating the last hour...\n"));
     let address = page_address(&session);
     let task = async {
         clock.catch_up().await;
-        screen.say(format!(
+        screen.print(format!(
             "\n{address}\nThe cluster had an outage half an hour ago, and has open alerts that you can acknowledge.\n\
              The demo sends no messages and writes no files. Press Ctrl-C to stop.\n"
         ));

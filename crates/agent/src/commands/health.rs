@@ -47,7 +47,7 @@ pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, F
     }
     let requested = clusters.iter().map(|cluster| name(cluster).to_owned()).collect();
     let of_agent = clusters::reports(state_dir.as_deref(), requested, args.json).await.unwrap_or_else(|note| {
-        context.screen.say(format!("note: {}\n", escape(&note)));
+        context.screen.print(format!("note: {}\n", escape(&note)));
         Vec::new()
     });
     let is_missing = |(index, _): &(usize, KurrentDb)| of_agent.get(*index).is_none_or(Option::is_none);

@@ -35,12 +35,12 @@ pub(crate) async fn run(args: RecordArgs, context: &Context) -> Result<String, F
     if args.replace_addresses {
         recorder = recorder.with_replaced_addresses();
     }
-    screen.say(format!("Recording {} to {name}. Press Ctrl-C to stop.\n", nodes(&source)));
+    screen.print(format!("Recording {} to {name}. Press Ctrl-C to stop.\n", nodes(&source)));
 
     let mut lines = 0_usize;
     let print = |response: &GossipResponse| {
         lines += 1;
-        screen.say(format!("{}  {}: {}\n", response.at.format("%H:%M:%S UTC"), response.node, describe(response)));
+        screen.print(format!("{}  {}: {}\n", response.at.format("%H:%M:%S UTC"), response.node, describe(response)));
     };
     tokio::select! {
         error = recorder.run(&source, args.interval, print) => return Err(failed(error)),

@@ -42,7 +42,7 @@ pub(crate) fn run(args: &RepairArgs, context: &Context) -> Result<String, Failur
             Ok(text)
         }
         (_, false) => {
-            context.screen.say(text);
+            context.screen.print(text);
             Err(Failure::Failed(format!(
                 "damaged records: {found}; remove them with --yes; their events are not delivered"
             )))

@@ -109,7 +109,7 @@ async fn play_cluster(
     let router = plan.map_detectors(|detector| Box::new(cluster.accelerate(detector))).into_router();
     let router = router.with_detectors(detectors).with_source_watching(cluster.clone(), cluster.resources());
     let session = session(router, page, counter).await?;
-    screen.say(text + &page_address(&session) + &components);
+    screen.print(text + &page_address(&session) + &components);
 
     let handle = session.router.handle();
     let progress = cluster.progress();
@@ -141,7 +141,7 @@ async fn play_fault(
     let page = page(&plan);
     let session = session(component.add_to(plan.into_router()), page, counter).await?;
     let opening = format!("{PROGRAM} {} simulates a fault of its own, in real time.\n", PROGRAM.version());
-    screen.say(opening + &page_address(&session) + &components);
+    screen.print(opening + &page_address(&session) + &components);
 
     let handle = session.router.handle();
     let is_over = Cell::new(false);
@@ -239,7 +239,7 @@ async fn print_scenes(cluster: &Cluster, handle: &Handle, screen: &Screen) -> &'
         let Some(moment) = progress.now() else { continue };
         while let Some(scene) = scenes.next_if(|scene| scene.at <= moment.story) {
             let (minutes, seconds) = (scene.at.as_secs() / 60, scene.at.as_secs() % 60);
-            screen.say(format!("-- {minutes:>2}:{seconds:02}  {}\n", escape(&scene.title)));
+            screen.print(format!("-- {minutes:>2}:{seconds:02}  {}\n", escape(&scene.title)));
         }
         if moment.is_over() {
             wait(handle, GRACE, |snapshot| snapshot.sources.iter().all(|source| source.ended)).await;
@@ -273,7 +273,7 @@ async fn finish_deliveries(handle: &Handle, grace: Duration, screen: &Screen) {
     }
     if let Ok(snapshot) = handle.snapshot().await {
         let (names, seconds) = (waiting(&snapshot).join(", "), grace.as_secs());
-        screen.say(format!("Waiting up to {seconds} s for {names}.\n"));
+        screen.print(format!("Waiting up to {seconds} s for {names}.\n"));
     }
     wait(handle, grace, |snapshot| waiting(snapshot).is_empty()).await;
 }

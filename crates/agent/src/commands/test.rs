@@ -21,7 +21,7 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
     let screen = &context.screen;
     let configuration = Configuration::read(context.file.path(), &context.registry)?;
     let unreadable = configuration.unreadable_for_service().await;
-    screen.say(unreadable.clone());
+    screen.print(unreadable.clone());
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {
@@ -68,16 +68,16 @@ async fn send(
     stop: &mut Stop,
 ) -> Result<(bool, Option<&'static str>), Failure> {
     let print = |label: &str, result: Result<(), TestError>| match result {
-        Ok(()) => screen.say(format!("  sent         {label}\n")),
+        Ok(()) => screen.print(format!("  sent         {label}\n")),
         Err(error) => {
             let advice = error.kind.map(advice).unwrap_or_default();
-            screen.say(format!("  FAILED       {label}: {}\n{advice}", escape(&error.message)));
+            screen.print(format!("  FAILED       {label}: {}\n{advice}", escape(&error.message)));
             if error.leaves_issue {
-                screen.say("  next step    close the test issue by hand if it is still open\n");
+                screen.print("  next step    close the test issue by hand if it is still open\n");
             }
         }
     };
-    screen.say("  Test messages:\n");
+    screen.print("  Test messages:\n");
     if args.severity.is_none() {
         let sending = send_test(integration, None, print);
         let passed = or_stopped(sending, stop.signal()).await.map_err(stopped)?;

@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_mins(2);
 /// Checks the credentials of an integration and prints the result below `heading`. Returns whether they are valid.
 pub(crate) async fn probe(integration: &Integration, heading: &str, screen: &Screen) -> bool {
     let sink = integration.sink();
-    screen.say(format!("{} ({}):\n{heading}", integration.name(), escape(sink.profile().destination())));
+    screen.print(format!("{} ({}):\n{heading}", integration.name(), escape(sink.profile().destination())));
     if !print_probe(with_timeout(sink.probe()).await, screen) {
         return false;
     }
@@ -26,16 +26,16 @@ fn print_probe(result: Result<Probe, SinkError>, screen: &Screen) -> bool {
     match result {
         Ok(probe) => {
             for fact in probe.proven() {
-                screen.say(format!("  ok           {}\n", escape(fact)));
+                screen.print(format!("  ok           {}\n", escape(fact)));
             }
             for fact in probe.unproven() {
-                screen.say(format!("  not checked  {}\n", escape(fact)));
+                screen.print(format!("  not checked  {}\n", escape(fact)));
             }
             true
         }
         Err(error) => {
-            screen.say(format!("  FAILED       {}\n{}", escape(&error.words()), advice(error.kind())));
-            screen.say("  not checked  deliveries: nothing was sent\n");
+            screen.print(format!("  FAILED       {}\n{}", escape(&error.words()), advice(error.kind())));
+            screen.print("  not checked  deliveries: nothing was sent\n");
             false
         }
     }

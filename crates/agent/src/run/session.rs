@@ -191,7 +191,7 @@ pub(crate) async fn or_stopped<T>(
 /// Prints the last message. Writes directly to standard error if the screen is blocked by a reader of standard output
 /// that does not read.
 pub(crate) async fn print_last(screen: &Screen, text: String) {
-    screen.say(text.clone());
+    screen.print(text.clone());
     if timeout(LAST_MESSAGE, screen.flush()).await.is_err() {
         let printed = tokio::task::spawn_blocking(move || eprint!("{text}"));
         let _ = timeout(LAST_MESSAGE, printed).await;

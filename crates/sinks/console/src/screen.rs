@@ -117,11 +117,6 @@ impl Screen {
         }
     }
 
-    /// The former name of [`print`](Self::print).
-    pub fn say(&self, words: impl Into<String>) {
-        self.print(words);
-    }
-
     /// Sets or removes the status line, the last line of the terminal. It is cut to the width of the terminal.
     ///
     /// Does not block. Has no effect unless [`shows_status`](Screen::shows_status) returns true.

@@ -64,7 +64,7 @@ impl Rules {
             } else if left_out > 0 {
                 warnings.push(format!("warning: the rule {name} ignores {left_out} series, because it has too many\n"));
             } else {
-                screen.say(format!("{name}:\n  ok           matches {matched} series\n"));
+                screen.print(format!("{name}:\n  ok           matches {matched} series\n"));
             }
         }
         warnings.concat()

@@ -123,7 +123,7 @@ impl Series {
             None => String::new(),
         };
         let rest = if self.has_node_agents { "; those of node agents are not counted" } else { "" };
-        screen.say(format!("  metrics      {series} series{note}{rest}\n"));
+        screen.print(format!("  metrics      {series} series{note}{rest}\n"));
         Some(format!("warning: integration {name}: {}\n", count.warning(profile)?))
     }
 }

@@ -121,7 +121,7 @@ impl Component {
 
     async fn play_scenes(&self, handle: &Handle, screen: &Screen) {
         let [failure, repair] = self.fault.scenes();
-        screen.say(format!("-- {failure}\n"));
+        screen.print(format!("-- {failure}\n"));
         if self.fault == Fault::Sink {
             let record = LogRecord::new(self.resource(), "A simulated log line.", SystemClock::new().now());
             // Requests fail only if the router has stopped.
@@ -133,7 +133,7 @@ impl Component {
         }
         self.wait_until_open(handle, true).await;
         sleep(OPEN).await;
-        screen.say(format!("-- {repair}\n"));
+        screen.print(format!("-- {repair}\n"));
         self.repair();
         if self.fault == Fault::Sink {
             let _ = handle.replace(self.failing.integration()).await;

@@ -130,11 +130,11 @@ fn not_running(settings: &SharedState, status: &ShardStatus) -> String {
 
 /// Checks the database and the other agents, and prints the result. Returns whether they can be used.
 pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &Screen) -> bool {
-    screen.say(format!("shard {}:\n", settings.shard()));
+    screen.print(format!("shard {}:\n", settings.shard()));
     let (status, peers) = match probe_database(settings, screen).await {
         Ok(found) => found,
         Err(failure) => {
-            screen.say(format!("  FAILED       {failure}\n"));
+            screen.print(format!("  FAILED       {failure}\n"));
             return false;
         }
     };
@@ -142,21 +142,21 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
     for agent in roster::statuses(&status, settings.lease()) {
         let line = describe(&agent);
         if agent.role == AgentRole::Missing {
-            screen.say(format!("  not checked  {line}\n"));
+            screen.print(format!("  not checked  {line}\n"));
             continue;
         }
         match peers.role_of(&agent.address, PEER_TIMEOUT).await {
-            Ok(role) if role.name == agent.name => screen.say(format!("  ok           {line}\n")),
+            Ok(role) if role.name == agent.name => screen.print(format!("  ok           {line}\n")),
             response => {
                 let other = |name: &str| format!("the agent {} responds there; correct `advertise`", escape(name));
                 let reason = response.map_or_else(|error| chain(&error), |role| other(&role.name));
-                screen.say(format!("  FAILED       {line}: {reason}\n"));
+                screen.print(format!("  FAILED       {line}: {reason}\n"));
                 has_passed = false;
             }
         }
     }
     if status.agents.is_empty() {
-        screen.say("  not checked  other agents: none has started yet\n");
+        screen.print("  not checked  other agents: none has started yet\n");
     }
     let has_single_state = |dir: &&Path| dir.join(DATABASE).exists() && !roster::is_shard_folder(dir);
     if status.epoch == 0
@@ -166,7 +166,7 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
             "to keep its issues and mutes, run `{command}` before any agent starts",
             command = command("state import")
         );
-        screen.say(format!("warning: {} has the state of a single agent; {advice}\n", dir.display()));
+        screen.print(format!("warning: {} has the state of a single agent; {advice}\n", dir.display()));
     }
     has_passed
 }
@@ -174,7 +174,7 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
 async fn probe_database(settings: &SharedState, screen: &Screen) -> Result<(ShardStatus, Peers), Failure> {
     let (database, peers) = (super::database(settings)?, roster::peers(settings)?);
     database.check().await.map_err(|error| Failure::failed(&error))?;
-    screen.say(format!("  ok           PostgreSQL at {} accepts this user\n", escape(&database.to_string())));
+    screen.print(format!("  ok           PostgreSQL at {} accepts this user\n", escape(&database.to_string())));
     let status = database.shard(settings.shard()).status().await.map_err(|error| Failure::failed(&error))?;
     roster::check_phase(&status).map_err(|error| Failure::failed(&error))?;
     Ok((status, peers))
