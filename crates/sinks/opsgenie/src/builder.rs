@@ -20,42 +20,22 @@ pub(crate) const POLLS: [Duration; 5] = [
 ];
 
 /// Builds an Opsgenie sink in code, from an [`OpsgenieConfig`]. Defaults are listed there.
-///
-/// `OpsgenieSink::builder()` returns a `OpsgenieBuilder<OpsgenieSink>`. `T` is the result of [`build`](Self::build); the
-/// default is that of the deprecated constructors.
-#[derive(Debug)]
-pub struct OpsgenieBuilder<T = Opsgenie> {
+#[derive(Debug, Clone)]
+pub struct OpsgenieBuilder {
     config: OpsgenieConfig,
     polls: Vec<Duration>,
-    finish: fn(Self) -> Result<T, SettingError>,
 }
 
 impl HasBuilder for Opsgenie {
-    type Builder = OpsgenieBuilder<OpsgenieSink>;
+    type Builder = OpsgenieBuilder;
 
-    fn sink_builder() -> Self::Builder {
-        OpsgenieBuilder::new(OpsgenieBuilder::sink)
-    }
-}
-
-impl<T> Clone for OpsgenieBuilder<T> {
-    fn clone(&self) -> Self {
-        Self { config: self.config.clone(), polls: self.polls.clone(), finish: self.finish }
+    fn sink_builder() -> OpsgenieBuilder {
+        OpsgenieBuilder { config: OpsgenieConfig::default(), polls: POLLS.into() }
     }
 }
 
 impl OpsgenieBuilder {
-    pub(crate) fn for_dialect() -> Self {
-        Self::new(Self::build_dialect)
-    }
-}
-
-impl<T> OpsgenieBuilder<T> {
-    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: OpsgenieConfig::default(), polls: POLLS.into(), finish }
-    }
-
-    /// Replaces all settings that a [`OpsgenieConfig`] has.
+    /// Replaces all settings that an [`OpsgenieConfig`] has.
     pub fn with_config(mut self, config: OpsgenieConfig) -> Self {
         self.config = config;
         self
@@ -134,11 +114,7 @@ impl<T> OpsgenieBuilder<T> {
     /// # Errors
     /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
     /// and if the endpoint is no valid address or the time limit is zero.
-    pub fn build(self) -> Result<T, SettingError> {
-        (self.finish)(self)
-    }
-
-    pub(crate) fn sink(self) -> Result<OpsgenieSink, SettingError> {
+    pub fn build(self) -> Result<OpsgenieSink, SettingError> {
         self.config.check()?;
         self.config.sink(self.polls)
     }

@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn destination_depends_on_service_and_region_only() {
-        let destination = |builder: crate::OpsgenieBuilder<OpsgenieSink>| {
+        let destination = |builder: crate::OpsgenieBuilder| {
             builder.build_dialect().expect("a dialect").profile().destination().to_string()
         };
         let builder = || OpsgenieSink::builder().with_api_key(Secret::literal("k3y"));

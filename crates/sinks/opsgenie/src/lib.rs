@@ -113,7 +113,6 @@
 mod builder;
 mod config;
 mod conversation;
-mod deprecated;
 mod dialect;
 mod fields;
 mod payload;
@@ -124,9 +123,6 @@ mod service;
 
 pub use builder::{OpsgenieBuilder, OpsgenieSink};
 pub use config::OpsgenieConfig;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{OpsgenieError, OpsgenieErrorKind};
 pub use dialect::Opsgenie;
 pub use registration::registration;
 pub use service::{Flavor, Region};
