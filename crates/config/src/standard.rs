@@ -37,7 +37,7 @@ impl Registry {
         #[cfg(feature = "sink-otlp")]
         let registry = registry.with_registration(tidegate_sink_otlp::registration());
         #[cfg(feature = "sink-pagerduty")]
-        let registry = registry.with_registration(tidegate_sink_pagerduty::registration_with_listener());
+        let registry = registry.with_registration(tidegate_sink_pagerduty::registration());
         #[cfg(feature = "sink-slack-messages")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
         #[cfg(feature = "sink-teams")]

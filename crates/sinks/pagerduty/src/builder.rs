@@ -4,49 +4,27 @@ use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
-use crate::config::RestConfig;
 use crate::{Link, PagerDuty, PagerDutyConfig, Region};
 
 /// A PagerDuty sink with a network connection.
 pub type PagerDutySink = HttpSink<PagerDuty, HttpTransport>;
 
 /// Builds a PagerDuty sink in code, from a [`PagerDutyConfig`]. Defaults are listed there.
-///
-/// `PagerDutySink::builder()` returns a `PagerDutyBuilder<PagerDutySink>`. `T` is the result of [`build`](Self::build); the
-/// default is that of the deprecated constructors.
-#[derive(Debug)]
-pub struct PagerDutyBuilder<T = PagerDuty> {
+#[derive(Debug, Clone)]
+pub struct PagerDutyBuilder {
     config: PagerDutyConfig,
-    rest: RestConfig,
-    finish: fn(Self) -> Result<T, SettingError>,
 }
 
 impl HasBuilder for PagerDuty {
-    type Builder = PagerDutyBuilder<PagerDutySink>;
+    type Builder = PagerDutyBuilder;
 
-    fn sink_builder() -> Self::Builder {
-        PagerDutyBuilder::new(PagerDutyBuilder::sink)
-    }
-}
-
-impl<T> Clone for PagerDutyBuilder<T> {
-    fn clone(&self) -> Self {
-        Self { config: self.config.clone(), rest: self.rest.clone(), finish: self.finish }
+    fn sink_builder() -> PagerDutyBuilder {
+        PagerDutyBuilder { config: PagerDutyConfig::default() }
     }
 }
 
 impl PagerDutyBuilder {
-    pub(crate) fn for_dialect() -> Self {
-        Self::new(Self::build_dialect)
-    }
-}
-
-impl<T> PagerDutyBuilder<T> {
-    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: PagerDutyConfig::default(), rest: RestConfig::default(), finish }
-    }
-
-    /// Replaces all settings that a [`PagerDutyConfig`] has.
+    /// Replaces all settings. Call it before the other methods.
     pub fn with_config(mut self, config: PagerDutyConfig) -> Self {
         self.config = config;
         self
@@ -73,13 +51,13 @@ impl<T> PagerDutyBuilder<T> {
 
     /// Sets a read-only key of the REST API. The sink then reports acknowledgements in PagerDuty to the router.
     pub fn with_api_key(mut self, key: Secret) -> Self {
-        self.rest.key = Some(key);
+        self.config.api_key = Some(key);
         self
     }
 
     /// Sets the base URL of the REST API, of a proxy or a mock. Default: that of the region.
     pub fn with_api_endpoint(mut self, endpoint: impl Into<String>) -> Self {
-        self.rest.endpoint = Some(endpoint.into());
+        self.config.api_endpoint = Some(endpoint.into());
         self
     }
 
@@ -112,8 +90,7 @@ impl<T> PagerDutyBuilder<T> {
     /// # Errors
     /// If a link is invalid, or there are more than 20.
     pub fn build_dialect(self) -> Result<PagerDuty, SettingError> {
-        self.config.check()?;
-        self.config.dialect(self.rest)
+        self.config.dialect()
     }
 
     /// Builds the sink.
@@ -121,12 +98,7 @@ impl<T> PagerDutyBuilder<T> {
     /// # Errors
     /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
     /// and if the endpoint is invalid or the time limit is zero.
-    pub fn build(self) -> Result<T, SettingError> {
-        (self.finish)(self)
-    }
-
-    pub(crate) fn sink(self) -> Result<PagerDutySink, SettingError> {
-        self.config.check()?;
-        self.config.sink(self.rest)
+    pub fn build(self) -> Result<PagerDutySink, SettingError> {
+        self.config.build_sink()
     }
 }

@@ -23,18 +23,21 @@ const CONCURRENCY: usize = 4;
 
 /// Settings of a PagerDuty sink, as in a configuration file. Requires `routing_key`.
 ///
-/// Only `tidegate::config` reads `api_key`, `api_endpoint`, `severity`, `class`, `component`, `group`, `details` and the
-/// integration's keys, such as `source` and `min_severity`. Any other deserializer ignores them, like all unknown keys.
-/// In code, set the first two with the [builder](crate::PagerDutyBuilder).
+/// Only `tidegate::config` reads `severity`, `class`, `component`, `group`, `details` and the integration's keys, such as
+/// `source` and `min_severity`. Any other deserializer ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct PagerDutyConfig {
     /// The integration key of an Events API v2 integration: 32 letters and digits.
     pub routing_key: Option<Secret>,
+    /// A read-only key of the REST API. With it, the sink reports acknowledgements in PagerDuty to the router. Default: none.
+    pub api_key: Option<Secret>,
     /// The region of the account. Default: `us`.
     pub region: Option<Region>,
     /// The base URL of the Events API. Default: that of the region.
     pub endpoint: Option<String>,
+    /// The base URL of the REST API. Requires `api_key`. Default: that of the region.
+    pub api_endpoint: Option<String>,
     /// The links in each alert, at most 20. Default: none.
     pub links: Vec<Link>,
     /// The time limit of a request. Default: 15 s.
@@ -48,49 +51,39 @@ pub struct PagerDutyConfig {
     pub update_interval: Option<Duration>,
 }
 
-/// The settings of the REST API.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct RestConfig {
-    pub(crate) key: Option<Secret>,
-    pub(crate) endpoint: Option<String>,
-}
-
-impl RestConfig {
-    fn build(self, region: Region) -> Result<Option<RestApi>, SettingError> {
-        if self.key.is_none() && self.endpoint.is_some() {
-            let message = "`api_endpoint` has no effect without `api_key`; set `api_key` to a read-only REST API key";
-            return Err(SettingError::new(SettingErrorKind::Missing, "api_key", message));
-        }
-        let endpoint = self.endpoint.unwrap_or_else(|| region.api_endpoint().to_owned());
-        Ok(self.key.map(|key| RestApi { endpoint, key }))
-    }
-}
-
 impl PagerDutyConfig {
-    /// Checks the required settings.
-    pub(crate) fn check(&self) -> Result<(), SettingError> {
-        if self.routing_key.is_none() {
-            return Err(missing_routing_key());
-        }
-        Ok(())
-    }
-
     /// Builds the sink.
     ///
     /// # Errors
     /// Those of [`PagerDutyBuilder::build`](crate::PagerDutyBuilder::build).
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
-        PagerDutySink::builder().with_config(self).build()
+        self.routing_key()?;
+        let timeout = self.timeout.unwrap_or(TIMEOUT);
+        let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
+        if let Some(endpoint) = &self.endpoint {
+            let checked = transport.check_endpoint(endpoint, crate::dialect::PATH);
+            checked.map_err(|error| error.for_address("endpoint"))?;
+        }
+        if let Some(endpoint) = &self.api_endpoint {
+            let checked = transport.check_endpoint(endpoint, rest::INCIDENTS);
+            checked.map_err(|error| error.for_address("api_endpoint"))?;
+        }
+        let mut dialect = self.dialect()?;
+        if let Some(poller) = Poller::new(&dialect, transport.limited_to(timeout, rest::LARGEST_PAGE)) {
+            dialect.listener = Some(Arc::new(poller));
+        }
+        Ok(HttpSink::new(dialect, transport))
     }
 
-    pub(crate) fn dialect(self, rest: RestConfig) -> Result<PagerDuty, SettingError> {
+    pub(crate) fn dialect(self) -> Result<PagerDuty, SettingError> {
+        let routing_key = self.routing_key()?;
         self.links.iter().try_for_each(Link::check)?;
         if self.links.len() > MAX_LINKS {
             let message = format!("`links` has {} links; an alert can have {MAX_LINKS}", self.links.len());
             return Err(SettingError::new(SettingErrorKind::Invalid, "links", message));
         }
         let region = self.region.unwrap_or_default();
-        let routing_key = self.routing_key.ok_or_else(missing_routing_key)?;
+        let rest = self.rest_api(region)?;
         let profile = Profile::new(format!("pagerduty:{region}"))
             .with_secret_address(&routing_key)
             .with_kinds([EventKind::Issue].into())
@@ -100,25 +93,20 @@ impl PagerDutyConfig {
             .with_deduplication()
             .with_keeps(Keeps::Alerts);
         let endpoint = self.endpoint.unwrap_or_else(|| region.endpoint().to_owned());
-        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest.build(region)?))
+        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest))
     }
 
-    pub(crate) fn sink(self, rest: RestConfig) -> Result<PagerDutySink, SettingError> {
-        let timeout = self.timeout.unwrap_or(TIMEOUT);
-        let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
-        if let Some(endpoint) = &self.endpoint {
-            let checked = transport.check_endpoint(endpoint, crate::dialect::PATH);
-            checked.map_err(|error| error.for_address("endpoint"))?;
+    fn routing_key(&self) -> Result<Secret, SettingError> {
+        self.routing_key.clone().ok_or_else(missing_routing_key)
+    }
+
+    fn rest_api(&self, region: Region) -> Result<Option<RestApi>, SettingError> {
+        if self.api_key.is_none() && self.api_endpoint.is_some() {
+            let message = "`api_endpoint` has no effect without `api_key`; set `api_key` to a read-only REST API key";
+            return Err(SettingError::new(SettingErrorKind::Missing, "api_key", message));
         }
-        if let Some(endpoint) = &rest.endpoint {
-            let checked = transport.check_endpoint(endpoint, rest::INCIDENTS);
-            checked.map_err(|error| error.for_address("api_endpoint"))?;
-        }
-        let mut dialect = self.dialect(rest)?;
-        if let Some(poller) = Poller::new(&dialect, transport.limited_to(timeout, rest::LARGEST_PAGE)) {
-            dialect.listener = Some(Arc::new(poller));
-        }
-        Ok(HttpSink::new(dialect, transport))
+        let endpoint = self.api_endpoint.as_deref().unwrap_or(region.api_endpoint()).to_owned();
+        Ok(self.api_key.clone().map(|key| RestApi { endpoint, key }))
     }
 }
 
@@ -205,9 +193,8 @@ mod tests {
 
     #[test]
     fn destination_is_the_region_for_any_key_and_endpoint() {
-        let destination = |builder: crate::PagerDutyBuilder<PagerDutySink>| {
-            builder.build().expect("a sink").profile().destination().clone()
-        };
+        let destination =
+            |builder: crate::PagerDutyBuilder| builder.build().expect("a sink").profile().destination().clone();
         assert_eq!(&*destination(PagerDutySink::builder().with_routing_key(Secret::literal("one"))), "pagerduty:us");
         let proxy = PagerDutySink::builder()
             .with_routing_key(Secret::literal("two"))

@@ -82,7 +82,6 @@
 mod builder;
 mod config;
 mod conversation;
-mod deprecated;
 mod dialect;
 mod fields;
 mod link;
@@ -96,9 +95,6 @@ mod rest;
 
 pub use builder::{PagerDutyBuilder, PagerDutySink};
 pub use config::PagerDutyConfig;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{PagerDutyError, PagerDutyErrorKind};
 pub use dialect::PagerDuty;
 pub use link::Link;
 pub use region::Region;
