@@ -4,50 +4,27 @@ use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
-use crate::button_settings::ButtonSettings;
 use crate::{Paced, Slack, SlackConfig, Updates};
 
 /// A Slack sink with a network connection.
 pub type SlackSink = HttpSink<Slack, Paced<HttpTransport>>;
 
 /// Builds a Slack sink in code, from a [`SlackConfig`]. Defaults are listed there.
-///
-/// `SlackSink::builder()` returns a `SlackBuilder<SlackSink>`. `T` is the result of [`build`](Self::build); the
-/// default is that of the deprecated constructors.
-#[derive(Debug)]
-pub struct SlackBuilder<T = Slack> {
+#[derive(Debug, Clone)]
+pub struct SlackBuilder {
     config: SlackConfig,
-    updates: Updates,
-    buttons: ButtonSettings,
-    finish: fn(Self) -> Result<T, SettingError>,
 }
 
 impl HasBuilder for Slack {
-    type Builder = SlackBuilder<SlackSink>;
+    type Builder = SlackBuilder;
 
-    fn sink_builder() -> Self::Builder {
-        SlackBuilder::new(SlackBuilder::sink)
-    }
-}
-
-impl<T> Clone for SlackBuilder<T> {
-    fn clone(&self) -> Self {
-        Self { config: self.config.clone(), updates: self.updates, buttons: self.buttons.clone(), finish: self.finish }
+    fn sink_builder() -> SlackBuilder {
+        SlackBuilder { config: SlackConfig::default() }
     }
 }
 
 impl SlackBuilder {
-    pub(crate) fn for_dialect() -> Self {
-        Self::new(Self::build_dialect)
-    }
-}
-
-impl<T> SlackBuilder<T> {
-    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: SlackConfig::default(), updates: Updates::default(), buttons: ButtonSettings::default(), finish }
-    }
-
-    /// Replaces all settings that a [`SlackConfig`] has.
+    /// Replaces all settings. Call it before the other methods.
     pub fn with_config(mut self, config: SlackConfig) -> Self {
         self.config = config;
         self
@@ -62,13 +39,13 @@ impl<T> SlackBuilder<T> {
     /// Adds buttons to the messages of open issues. `token` is an app-level token with the scope `connections:write`, of
     /// the same app as the [bot token](Self::with_token).
     pub fn with_app_token(mut self, token: Secret) -> Self {
-        self.buttons.app_token = Some(token);
+        self.config.app_token = Some(token);
         self
     }
 
     /// Limits the buttons to these member IDs, such as `U0123456789`. By default, everyone who sees a message may click.
     pub fn with_allowed_users(mut self, users: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.buttons.allowed_users = Some(users.into_iter().map(Into::into).collect());
+        self.config.allowed_users = Some(users.into_iter().map(Into::into).collect());
         self
     }
 
@@ -102,7 +79,7 @@ impl<T> SlackBuilder<T> {
 
     /// Sets how updates of an issue are shown. A webhook cannot show them in a thread.
     pub fn with_updates(mut self, updates: Updates) -> Self {
-        self.updates = updates;
+        self.config.updates = updates;
         self
     }
 
@@ -125,8 +102,7 @@ impl<T> SlackBuilder<T> {
     /// If the channel is neither an ID nor a name with `#`, a webhook should reply in threads or have buttons, or the
     /// allowed users are not member IDs.
     pub fn build_dialect(self) -> Result<Slack, SettingError> {
-        self.config.check()?;
-        self.config.dialect(self.updates, self.buttons)
+        self.config.checked()?.dialect()
     }
 
     /// Builds the sink.
@@ -134,12 +110,7 @@ impl<T> SlackBuilder<T> {
     /// # Errors
     /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
     /// and if the address is invalid or the time limit is zero.
-    pub fn build(self) -> Result<T, SettingError> {
-        (self.finish)(self)
-    }
-
-    pub(crate) fn sink(self) -> Result<SlackSink, SettingError> {
-        self.config.check()?;
-        self.config.sink(self.updates, self.buttons)
+    pub fn build(self) -> Result<SlackSink, SettingError> {
+        self.config.build_sink()
     }
 }

@@ -2,32 +2,21 @@
 
 use std::sync::Arc;
 
-use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
-use tidegate_http::HttpTransport;
 use tidegate_sink::Listener;
 
+use crate::SlackConfig;
 use crate::listener::SocketMode;
 
-#[derive(Debug, Clone, Default)]
-pub(crate) struct ButtonSettings {
-    pub(crate) app_token: Option<Secret>,
-    pub(crate) allowed_users: Option<Vec<String>>,
-}
-
-impl ButtonSettings {
+impl SlackConfig {
     /// Returns the receiver of clicks; `None` without `app_token`.
-    pub(crate) fn listener(
-        self,
-        endpoint: &str,
-        transport: impl FnOnce() -> Result<HttpTransport, SettingError>,
-    ) -> Result<Option<Arc<dyn Listener>>, SettingError> {
-        let Some(token) = self.app_token else { return Ok(None) };
-        Ok(Some(Arc::new(SocketMode::new(token, self.allowed_users, endpoint, transport()?))))
+    pub(crate) fn listener(&self) -> Result<Option<Arc<dyn Listener>>, SettingError> {
+        let Some(token) = self.app_token.clone() else { return Ok(None) };
+        Ok(Some(Arc::new(SocketMode::new(token, self.allowed_users.clone(), self.endpoint(), self.transport()?))))
     }
 
-    pub(crate) fn check(&self, is_webhook: bool) -> Result<(), SettingError> {
-        if self.app_token.is_some() && is_webhook {
+    pub(crate) fn check_buttons(&self) -> Result<(), SettingError> {
+        if self.app_token.is_some() && self.webhook_url.is_some() {
             let message = "`app_token` cannot be combined with `webhook_url`, because a webhook cannot update its buttons; \
                            set `channel_id` and `token` instead of `webhook_url`";
             return Err(SettingError::new(SettingErrorKind::Conflict, "app_token", message));

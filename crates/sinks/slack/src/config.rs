@@ -7,8 +7,7 @@ use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Profile, Rate};
 
-use crate::button_settings::ButtonSettings;
-use crate::channel::Channel;
+use crate::channel::{Channel, as_channel_id};
 use crate::dialect::Target;
 use crate::{Paced, Slack, SlackSink};
 
@@ -25,19 +24,28 @@ const CONCURRENCY: usize = 4;
 
 /// Settings of a Slack sink, as in a configuration file. Requires either `channel_id` and `token`, or `webhook_url`.
 ///
-/// Only `tidegate::config` reads `updates`, `app_token`, `allowed_users`, `channel`, `mention` and the integration's
-/// keys, such as `source` and `min_severity`. Any other deserializer ignores them, like all unknown keys. In code, set
-/// the first three with the [builder](crate::SlackBuilder).
+/// Only `tidegate::config` reads `mention`, a template in `channel`, and the integration's keys, such as `source` and
+/// `min_severity`. Any other deserializer ignores them, like all unknown keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct SlackConfig {
     /// The ID of the channel, such as `C0123456789`, shown at the end of the channel's details, or its name, such as
     /// `#ops`. With a `webhook_url` it only names the destination.
     pub channel_id: Option<String>,
+    /// The default of `channel_id` for a bot: a fixed name or ID. In a configuration file, it can also be a template that
+    /// selects the channel of each issue.
+    pub channel: Option<String>,
     /// The bot token of the app, `xoxb-…`.
     pub token: Option<Secret>,
     /// The URL of an incoming webhook, instead of a token.
     pub webhook_url: Option<Secret>,
+    /// An app-level token of the same app, `xapp-…`, with the scope `connections:write`. It adds buttons to the messages
+    /// of open issues. Default: none.
+    pub app_token: Option<Secret>,
+    /// The member IDs that may use the buttons, such as `U0123456789`. Default: everyone who sees a message.
+    pub allowed_users: Option<Vec<String>>,
+    /// The way to show updates of an issue. Default: `edit`.
+    pub updates: Updates,
     /// The base URL of Slack's API. Default: `https://slack.com/api`.
     pub endpoint: Option<String>,
     /// The time limit of a request. Default: 15 s.
@@ -64,8 +72,19 @@ pub enum Updates {
 }
 
 impl SlackConfig {
-    /// Checks the required settings.
-    pub(crate) fn check(&self) -> Result<(), SettingError> {
+    /// Returns the settings with the default of `channel_id`, if the required ones are set.
+    pub(crate) fn checked(mut self) -> Result<Self, SettingError> {
+        if let (None, Some(channel), Some(_)) = (&self.channel_id, &self.channel, &self.token) {
+            let message = "`channel_id` is missing; unless `channel` is a fixed name or ID, set it to the default channel, such \
+                           as \"#ops\"";
+            let missing = || SettingError::new(SettingErrorKind::Missing, "channel_id", message);
+            self.channel_id = Some(as_channel_id(channel).ok_or_else(missing)?);
+        }
+        self.check_required()?;
+        Ok(self)
+    }
+
+    fn check_required(&self) -> Result<(), SettingError> {
         let error = |kind, key, message: &str| Err(SettingError::new(kind, key, message));
         match (&self.channel_id, &self.token, &self.webhook_url) {
             (_, Some(_), Some(_)) => error(
@@ -102,16 +121,19 @@ impl SlackConfig {
     /// # Errors
     /// Those of [`SlackBuilder::build`](crate::SlackBuilder::build).
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
-        SlackSink::builder().with_config(self).build()
+        let config = self.checked()?;
+        let transport = config.transport()?;
+        config.check_address(&transport)?;
+        Ok(HttpSink::new(config.dialect()?, Paced::new(transport)))
     }
 
-    fn endpoint(&self) -> &str {
+    pub(crate) fn endpoint(&self) -> &str {
         self.endpoint.as_deref().unwrap_or(ENDPOINT)
     }
 
-    pub(crate) fn dialect(self, updates: Updates, buttons: ButtonSettings) -> Result<Slack, SettingError> {
-        buttons.check(self.webhook_url.is_some())?;
-        let listener = buttons.listener(self.endpoint(), || self.transport())?;
+    pub(crate) fn dialect(self) -> Result<Slack, SettingError> {
+        self.check_buttons()?;
+        let listener = self.listener()?;
         let channel = self.channel_id.clone().map(Channel::new).transpose()?;
         let destination = match (&self.channel_id, &self.webhook_url) {
             (Some(channel), Some(_)) => format!("slack-webhook:{channel}"),
@@ -129,27 +151,21 @@ impl SlackConfig {
         };
         let endpoint = self.endpoint().to_owned();
         let target = match (channel, self.token, self.webhook_url) {
-            (_, _, Some(_)) if updates == Updates::Thread => {
+            (_, _, Some(_)) if self.updates == Updates::Thread => {
                 let message = "`updates` is \"thread\", but a webhook cannot reply in threads; set `channel_id` and `token` \
                                instead of `webhook_url`";
                 return Err(SettingError::new(SettingErrorKind::Conflict, "updates", message));
             }
             (_, _, Some(url)) => Target::Webhook { url },
-            (Some(channel), Some(token), None) => Target::Bot { channel, token, endpoint, updates },
+            (Some(channel), Some(token), None) => Target::Bot { channel, token, endpoint, updates: self.updates },
             _ => return Err(SettingError::new(SettingErrorKind::Missing, "token", "`token` is missing")),
         };
         Ok(Slack::new(profile, target, listener))
     }
 
-    fn transport(&self) -> Result<HttpTransport, SettingError> {
+    pub(crate) fn transport(&self) -> Result<HttpTransport, SettingError> {
         let builder = HttpTransport::builder().with_answer_limit(RESPONSE_LIMIT);
         builder.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)
-    }
-
-    pub(crate) fn sink(self, updates: Updates, buttons: ButtonSettings) -> Result<SlackSink, SettingError> {
-        let transport = self.transport()?;
-        self.check_address(&transport)?;
-        Ok(HttpSink::new(self.dialect(updates, buttons)?, Paced::new(transport)))
     }
 
     /// Checks the address. A webhook URL that cannot be read yet is reported at its first use.
@@ -207,6 +223,15 @@ mod tests {
         assert_eq!(error(both), (SettingErrorKind::Conflict, "webhook_url"));
         let endpoint = Some("https://slack-gov.com/api".to_owned());
         assert_eq!(error(SlackConfig { endpoint, ..webhook(hook) }), (SettingErrorKind::Conflict, "endpoint"));
+    }
+
+    #[test]
+    fn any_deserializer_reads_the_channel_and_the_buttons() {
+        let json =
+            r##"{ "channel": "#ops", "token": "xoxb-1", "app_token": "xapp-1", "allowed_users": ["U0123456789"] }"##;
+        let sink = serde_json::from_str::<SlackConfig>(json).expect("settings").build_sink().expect("a sink");
+        assert_eq!(&**sink.profile().destination(), "slack:#ops");
+        assert!(sink.listener().is_some());
     }
 
     #[test]

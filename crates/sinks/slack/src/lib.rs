@@ -87,7 +87,6 @@ mod button_settings;
 mod buttons;
 mod channel;
 mod config;
-mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
@@ -103,9 +102,6 @@ mod webhook;
 
 pub use builder::{SlackBuilder, SlackSink};
 pub use config::{SlackConfig, Updates};
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{SlackError, SlackErrorKind};
 pub use dialect::Slack;
 pub use pace::Paced;
 pub use registration::registration;

@@ -16,7 +16,7 @@ use crate::common::{CHANNEL, HOOK, TOKEN, bot, later, next, now, ok, service};
 
 const APP_TOKEN: &str = "xapp-1-A0TIDE00001-1-s3cret";
 
-fn builder(app_token: &str) -> SlackBuilder<SlackSink> {
+fn builder(app_token: &str) -> SlackBuilder {
     SlackSink::builder()
         .with_channel(CHANNEL)
         .with_token(Secret::literal(TOKEN))
@@ -167,7 +167,7 @@ async fn the_probe_takes_no_clicks_from_a_running_agent() {
 
 #[test]
 fn sinks_of_one_app_share_a_connection_but_not_their_users() {
-    let listener = |builder: SlackBuilder<SlackSink>| builder.build().expect("a sink").listener().expect("a listener");
+    let listener = |builder: SlackBuilder| builder.build().expect("a sink").listener().expect("a listener");
     let open = listener(builder(APP_TOKEN));
     let limited = listener(builder("xapp-1-A0TIDE00001-2-other").with_channel("C2").with_allowed_users(["U01", "W02"]));
     assert_eq!([open.connection(), limited.connection()], ["slack-app:A0TIDE00001"; 2]);
@@ -178,7 +178,7 @@ fn sinks_of_one_app_share_a_connection_but_not_their_users() {
 
 #[test]
 fn invalid_settings_name_their_key() {
-    let key = |builder: SlackBuilder<SlackSink>| builder.build().expect_err("an invalid setting").key();
+    let key = |builder: SlackBuilder| builder.build().expect_err("an invalid setting").key();
     let hook = SlackSink::builder().with_webhook_url(Secret::literal(HOOK));
     assert_eq!(key(hook.clone().with_app_token(Secret::literal(APP_TOKEN))), "app_token");
     assert_eq!(key(hook.with_allowed_users(["U01"])), "allowed_users");
