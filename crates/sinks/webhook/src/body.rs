@@ -12,7 +12,7 @@ use tidegate_http::reveal;
 use tidegate_sink::{Delivery, Receipt, SinkError};
 use tidegate_template::TextTemplate;
 
-pub(crate) use self::config::BodyConfig;
+pub use self::config::BodyValue;
 use crate::format::BatchStep;
 use crate::headers::Masks;
 use crate::payload::Payload;
@@ -40,13 +40,13 @@ enum Part {
 }
 
 impl Body {
-    pub(crate) fn new(table: BTreeMap<String, BodyConfig>, external_url: &str) -> Result<Self, SettingError> {
+    pub(crate) fn new(table: BTreeMap<String, BodyValue>, external_url: &str) -> Result<Self, SettingError> {
         if table.is_empty() {
             let message = "`body` is empty; add a value, such as text = \"{{ summary }}\"";
             return Err(SettingError::new(SettingErrorKind::Invalid, "body", message));
         }
         let mut secrets = Vec::new();
-        let root = compile(BodyConfig::Table(table), "body", external_url, &mut secrets)?;
+        let root = compile(BodyValue::Table(table), "body", external_url, &mut secrets)?;
         Ok(Self { root, fallback: template(FALLBACK, "body", external_url)?, secrets })
     }
 
@@ -102,27 +102,22 @@ impl Body {
 }
 
 /// Compiles the templates below `path`, and collects the secrets.
-fn compile(
-    config: BodyConfig,
-    path: &str,
-    external_url: &str,
-    secrets: &mut Vec<Secret>,
-) -> Result<Part, SettingError> {
+fn compile(config: BodyValue, path: &str, external_url: &str, secrets: &mut Vec<Secret>) -> Result<Part, SettingError> {
     Ok(match config {
-        BodyConfig::Constant(value) => Part::Constant(value),
-        BodyConfig::Secret(secret) => {
+        BodyValue::Constant(value) => Part::Constant(value),
+        BodyValue::Secret(secret) => {
             secrets.push(secret.clone());
             Part::Secret(secret)
         }
-        BodyConfig::Text(text) if !text.contains('{') => Part::Constant(text.into()),
-        BodyConfig::Text(text) if is_json(&text) => Part::Json(template(&text, path, external_url)?),
-        BodyConfig::Text(text) => Part::Text(template(&text, path, external_url)?),
-        BodyConfig::List(items) => {
+        BodyValue::Text(text) if !text.contains('{') => Part::Constant(text.into()),
+        BodyValue::Text(text) if is_json(&text) => Part::Json(template(&text, path, external_url)?),
+        BodyValue::Text(text) => Part::Text(template(&text, path, external_url)?),
+        BodyValue::List(items) => {
             let items = items.into_iter().enumerate();
             let parts = items.map(|(index, item)| compile(item, &format!("{path}[{index}]"), external_url, secrets));
             Part::List(parts.collect::<Result<_, _>>()?)
         }
-        BodyConfig::Table(entries) => {
+        BodyValue::Table(entries) => {
             let mut parts = BTreeMap::new();
             for (key, item) in entries {
                 let part = compile(item, &format!("{path}.{}", key.escape_debug()), external_url, secrets)?;

@@ -3,53 +3,25 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tidegate_base::Secret;
-use tidegate_base::setting::SettingError;
+use tidegate_base::setting::{PathConfig, SettingError};
 
-use crate::format::FormatName;
-use crate::settings::Options;
-use crate::{Webhook, WebhookConfig, WebhookSink};
+use crate::{FormatName, Webhook, WebhookConfig, WebhookSink};
 
 /// Builds a webhook sink in code, from a [`WebhookConfig`]. Defaults are listed there.
-///
-/// `WebhookSink::builder()` returns a `WebhookBuilder<WebhookSink>`. `T` is the result of [`build`](Self::build); the
-/// default is that of the deprecated constructors.
-#[derive(Debug)]
-pub struct WebhookBuilder<T = Webhook> {
+#[derive(Debug, Clone)]
+pub struct WebhookBuilder {
     config: WebhookConfig,
-    options: Options,
-    finish: fn(Self) -> Result<T, SettingError>,
 }
 
 impl WebhookSink {
     /// Returns a builder with the default settings.
-    pub fn builder() -> WebhookBuilder<Self> {
-        WebhookBuilder::new(WebhookBuilder::sink)
-    }
-}
-
-impl<T> Clone for WebhookBuilder<T> {
-    fn clone(&self) -> Self {
-        Self { config: self.config.clone(), options: self.options.clone(), finish: self.finish }
+    pub fn builder() -> WebhookBuilder {
+        WebhookBuilder { config: WebhookConfig::default() }
     }
 }
 
 impl WebhookBuilder {
-    pub(crate) fn for_dialect() -> Self {
-        Self::new(Self::build_dialect)
-    }
-}
-
-impl<T> WebhookBuilder<T> {
-    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: WebhookConfig::default(), options: Options::default(), finish }
-    }
-
-    pub(crate) fn with_options(mut self, options: Options) -> Self {
-        self.options = options;
-        self
-    }
-
-    /// Replaces all settings that a [`WebhookConfig`] has.
+    /// Replaces all settings. Call it before the other methods.
     pub fn with_config(mut self, config: WebhookConfig) -> Self {
         self.config = config;
         self
@@ -102,57 +74,57 @@ impl<T> WebhookBuilder<T> {
 
     /// Sends `Authorization: Bearer <token>`.
     pub fn with_bearer_token(mut self, token: Secret) -> Self {
-        self.options.headers.bearer_token = Some(token);
+        self.config.bearer_token = Some(token);
         self
     }
 
     /// Uses basic authentication.
     pub fn with_basic_auth(mut self, username: impl Into<String>, password: Secret) -> Self {
-        self.options.headers.username = Some(username.into());
-        self.options.headers.password = Some(password);
+        self.config.username = Some(username.into());
+        self.config.password = Some(password);
         self
     }
 
     /// Adds a header to every request. Errors do not show its value, and a redirect does not pass it to another host.
     pub fn with_header(mut self, name: impl Into<String>, value: Secret) -> Self {
-        self.options.headers.headers.insert(name.into(), value);
+        self.config.headers.insert(name.into(), value);
         self
     }
 
     /// Trusts the authorities in a PEM file, in addition to the machine's.
     pub fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
-        self.options.tls.ca_file = Some(path.into());
+        self.config.ca_file = Some(PathConfig::from(path.into()));
         self
     }
 
     /// Presents a client certificate. Both files are PEM.
     pub fn with_client_certificate(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
-        self.options.tls.client_certificate = Some(certificate.into());
-        self.options.tls.client_key = Some(key.into());
+        self.config.client_certificate = Some(PathConfig::from(certificate.into()));
+        self.config.client_key = Some(PathConfig::from(key.into()));
         self
     }
 
     /// Sends issues and notifications in version 4 of the body of Alertmanager's webhook, one request for each group.
     pub fn with_alertmanager_format(mut self) -> Self {
-        self.options.format.name = Some(FormatName::Alertmanager);
+        self.config.format = Some(FormatName::Alertmanager);
         self
     }
 
     /// Sets the most alerts in a request in the format of Alertmanager. Default: 0, for no limit.
     pub fn with_max_alerts(mut self, alerts: usize) -> Self {
-        self.options.format.max_alerts = Some(alerts);
+        self.config.max_alerts = Some(alerts);
         self
     }
 
     /// Sets `receiver` in the format of Alertmanager. Default: `tidegate`.
     pub fn with_receiver(mut self, name: impl Into<String>) -> Self {
-        self.options.format.receiver = Some(name.into());
+        self.config.receiver = Some(name.into());
         self
     }
 
     /// Sets `externalURL` in the format of Alertmanager, or the variable `external_url` of a body. Default: empty.
     pub fn with_external_url(mut self, url: impl Into<String>) -> Self {
-        self.options.format.external_url = Some(url.into());
+        self.config.external_url = Some(url.into());
         self
     }
 
@@ -161,7 +133,7 @@ impl<T> WebhookBuilder<T> {
     /// Strings at any depth are [templates](tidegate_template::TextTemplate). One that consists of `{{ … | tojson }}` becomes
     /// that JSON value. `{"env": "NAME"}` and `{"file": "path"}` are replaced by the secret.
     pub fn with_body<K: Into<String>>(mut self, fields: impl IntoIterator<Item = (K, Value)>) -> Self {
-        self.options.format.body = Some(fields.into_iter().map(|(key, value)| (key.into(), value.into())).collect());
+        self.config.body = Some(fields.into_iter().map(|(key, value)| (key.into(), value.into())).collect());
         self
     }
 
@@ -171,7 +143,7 @@ impl<T> WebhookBuilder<T> {
     /// If a setting is invalid, or two exclude each other. A secret that cannot be read yet is reported at its first use.
     pub fn build_dialect(self) -> Result<Webhook, SettingError> {
         self.config.check()?;
-        self.config.webhook(self.options)
+        self.config.webhook()
     }
 
     /// Builds the sink.
@@ -179,12 +151,7 @@ impl<T> WebhookBuilder<T> {
     /// # Errors
     /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
     /// and if the URL is not allowed, the time limit is zero, or a file for TLS is invalid.
-    pub fn build(self) -> Result<T, SettingError> {
-        (self.finish)(self)
-    }
-
-    pub(crate) fn sink(self) -> Result<WebhookSink, SettingError> {
-        self.config.check()?;
-        self.config.sink(self.options)
+    pub fn build(self) -> Result<WebhookSink, SettingError> {
+        self.config.build_sink()
     }
 }

@@ -1,16 +1,19 @@
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use http::Uri;
 use serde::Deserialize;
 use tidegate_base::Secret;
-use tidegate_base::setting::{self, SettingError, SettingErrorKind};
+use tidegate_base::setting::{self, PathConfig, SettingError, SettingErrorKind};
 use tidegate_http::HttpTransport;
+use tidegate_http::tls::{self, Tls};
 use tidegate_sink::Profile;
 
-use crate::settings::Options;
+use crate::format::Format;
+use crate::headers::Headers;
 use crate::signature::Key;
-use crate::{Webhook, WebhookSink, address};
+use crate::{BodyValue, FormatName, Webhook, WebhookSink, address};
 
 /// Shorter than for sinks that people read.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
@@ -25,7 +28,10 @@ const MAX_BATCH: usize = 10_000;
 const MIN_BATCH_BYTES: usize = 1_000;
 const MAX_BATCH_BYTES: usize = 16 * 1024 * 1024;
 
-/// The basic settings of a webhook sink. Requires `url`. [`WebhookSettings`](crate::WebhookSettings) has all keys.
+/// Settings of a webhook sink, as in a configuration file. Requires `url`.
+///
+/// Only `tidegate::config` reads the integration's keys, such as `source` and `min_severity`. Any other deserializer
+/// ignores them, like all unknown keys.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct WebhookConfig {
@@ -48,6 +54,32 @@ pub struct WebhookConfig {
     /// The largest body of a batch, from 1,000 bytes to 16 MiB. Default: 20,000 bytes.
     #[serde(deserialize_with = "setting::size")]
     pub batch_bytes: Option<usize>,
+    /// The format of the body. Not allowed with `body`. Default: `tidegate`.
+    pub format: Option<FormatName>,
+    /// The most alerts in a request in the format of Alertmanager. Default: 0, for no limit.
+    pub max_alerts: Option<usize>,
+    /// The field `receiver` in the format of Alertmanager. Default: `tidegate`.
+    pub receiver: Option<String>,
+    /// The field `externalURL` in the format of Alertmanager, or the variable `external_url` of a `body`. Default: empty.
+    pub external_url: Option<String>,
+    /// The fields of a [custom body](crate::WebhookBuilder::with_body). Default: none.
+    pub body: Option<BTreeMap<String, BodyValue>>,
+    /// The token for `Authorization: Bearer <token>`. Default: none.
+    pub bearer_token: Option<Secret>,
+    /// The whole value of the header `Authorization`, for another scheme. Default: none.
+    pub authorization: Option<Secret>,
+    /// The user name for basic authentication. Default: none.
+    pub username: Option<String>,
+    /// The password for basic authentication. Requires `username`. Default: empty.
+    pub password: Option<Secret>,
+    /// Additional headers of every request, by name. Default: none.
+    pub headers: BTreeMap<String, Secret>,
+    /// A PEM file with CA certificates to trust, in addition to the machine's. Default: none.
+    pub ca_file: Option<PathConfig>,
+    /// A PEM file with a client certificate. Requires `client_key`. Default: none.
+    pub client_certificate: Option<PathConfig>,
+    /// A PEM file with the private key of the client certificate. Default: none.
+    pub client_key: Option<PathConfig>,
 }
 
 impl WebhookConfig {
@@ -65,12 +97,28 @@ impl WebhookConfig {
     /// # Errors
     /// Those of [`WebhookBuilder::build`](crate::WebhookBuilder::build).
     pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
-        WebhookSink::builder().with_config(self).build()
+        self.check()?;
+        let mut transport = HttpTransport::builder().with_tls_hints("receiver").with_tls(self.tls()?);
+        // A redirect would pass the body to any host.
+        if !self.body.iter().flat_map(BTreeMap::values).any(BodyValue::has_secrets) {
+            transport = transport.with_redirects();
+        }
+        let transport = transport.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)?;
+        let url = self.url.as_deref().unwrap_or_default();
+        transport.check(url).map_err(|error| error.for_address("url"))?;
+        Ok(WebhookSink::new(self.webhook()?, transport))
     }
 
-    pub(crate) fn webhook(self, options: Options) -> Result<Webhook, SettingError> {
+    /// Sets `external_url`, if the format uses it and the integration has none.
+    pub(crate) fn set_default_external_url(&mut self, url: &str) {
+        if self.body.is_some() || self.format == Some(FormatName::Alertmanager) {
+            self.external_url.get_or_insert_with(|| url.to_owned());
+        }
+    }
+
+    pub(crate) fn webhook(self) -> Result<Webhook, SettingError> {
         let invalid = |key, message: String| Err(SettingError::new(SettingErrorKind::Invalid, key, message));
-        let url = self.url.unwrap_or_default();
+        let url = self.url.clone().unwrap_or_default();
         let Some(uri) = url.parse::<Uri>().ok().filter(|uri| uri.host().is_some()) else {
             return invalid("url", "`url` is invalid; it must look like \"https://example.org/hook\"".to_owned());
         };
@@ -87,29 +135,29 @@ impl WebhookConfig {
                 return invalid("secret", format!("`secret`, which is {secret}, is invalid: {problem}"));
             }
         }
-        let format = options.format.build()?;
+        let format = Format::new(&self)?;
+        let headers = Headers::new(&self)?;
         let profile = Profile::new(address::destination(&uri))
             // The query of the URL can be a key too.
-            .with_credentials(options.headers.secrets().chain(&self.secret).chain([&Secret::literal(url.as_str())]))
+            .with_credentials(self.secrets().chain([&Secret::literal(url.as_str())]))
             .with_batch(batch)
             .with_batch_bytes(bytes)
             .with_separate_requests()
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
-        Ok(Webhook::new(format.profile(profile), url, &uri, self.secret, options.headers.build()?, format))
+        Ok(Webhook::new(format.profile(profile), url, &uri, self.secret, headers, format))
     }
 
-    pub(crate) fn sink(self, options: Options) -> Result<WebhookSink, SettingError> {
-        let mut transport = HttpTransport::builder().with_tls_hints("receiver");
-        transport = transport.with_tls(options.tls.read()?);
-        // A redirect would pass the body to any host.
-        if !options.format.has_secrets() {
-            transport = transport.with_redirects();
-        }
-        let transport = transport.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)?;
-        let url = self.url.as_deref().unwrap_or_default();
-        transport.check(url).map_err(|error| error.for_address("url"))?;
-        Ok(WebhookSink::new(self.webhook(options)?, transport))
+    /// Returns the secrets of the headers, and then those of the signatures.
+    fn secrets(&self) -> impl Iterator<Item = &Secret> {
+        let credentials = [&self.bearer_token, &self.authorization, &self.password].into_iter().flatten();
+        credentials.chain(self.headers.values()).chain(&self.secret)
+    }
+
+    fn tls(&self) -> Result<Tls, SettingError> {
+        let [ca_file, certificate, key] =
+            [&self.ca_file, &self.client_certificate, &self.client_key].map(|path| path.as_ref().map(PathConfig::get));
+        tls::from_files(ca_file, certificate, key)
     }
 }
 
@@ -125,6 +173,19 @@ impl fmt::Debug for WebhookConfig {
             .field("update_interval", &self.update_interval)
             .field("batch", &self.batch)
             .field("batch_bytes", &self.batch_bytes)
+            .field("format", &self.format)
+            .field("max_alerts", &self.max_alerts)
+            .field("receiver", &self.receiver)
+            .field("external_url", &self.external_url)
+            .field("body", &self.body)
+            .field("bearer_token", &self.bearer_token)
+            .field("authorization", &self.authorization)
+            .field("username", &self.username)
+            .field("password", &self.password)
+            .field("headers", &self.headers)
+            .field("ca_file", &self.ca_file)
+            .field("client_certificate", &self.client_certificate)
+            .field("client_key", &self.client_key)
             .finish()
     }
 }

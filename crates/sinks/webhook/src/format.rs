@@ -9,25 +9,21 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Labels};
 use tidegate_sink::{Delivery, Profile, Receipt, SinkError};
 
+use crate::WebhookConfig;
 use crate::alertmanager::Alertmanager;
-use crate::body::{Body, BodyConfig};
+use crate::body::Body;
 use crate::headers::Masks;
 use crate::payload::{self, Payload};
 
+/// A predefined format of the body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum FormatName {
+#[non_exhaustive]
+pub enum FormatName {
+    /// The [format of tidegate](crate#requests), for events of every kind.
     Tidegate,
+    /// Version 4 of the body of Alertmanager's webhook, for issues and notifications.
     Alertmanager,
-}
-
-#[derive(Debug, Clone, Default)]
-pub(crate) struct FormatConfig {
-    pub(crate) name: Option<FormatName>,
-    pub(crate) max_alerts: Option<usize>,
-    pub(crate) receiver: Option<String>,
-    pub(crate) external_url: Option<String>,
-    pub(crate) body: Option<BTreeMap<String, BodyConfig>>,
 }
 
 #[derive(Debug, Clone)]
@@ -44,37 +40,31 @@ pub(crate) enum BatchStep {
     Skip(usize, Option<Receipt>),
 }
 
-impl FormatConfig {
-    pub(crate) fn has_secrets(&self) -> bool {
-        self.body.iter().flat_map(BTreeMap::values).any(BodyConfig::has_secrets)
-    }
-
-    pub(crate) fn build(self) -> Result<Format, SettingError> {
+impl Format {
+    pub(crate) fn new(config: &WebhookConfig) -> Result<Self, SettingError> {
         let conflict = |key, message: String| Err(SettingError::new(SettingErrorKind::Conflict, key, message));
-        if self.name.is_some() && self.body.is_some() {
+        if config.format.is_some() && config.body.is_some() {
             return conflict("body", "`format` and `body` are both set; keep one of them".to_owned());
         }
-        if self.name == Some(FormatName::Alertmanager) {
-            return Ok(Format::Alertmanager(Alertmanager {
-                max_alerts: self.max_alerts.filter(|alerts| *alerts > 0).unwrap_or(usize::MAX),
-                receiver: self.receiver.unwrap_or_else(|| "tidegate".to_owned()),
-                external_url: self.external_url.unwrap_or_default(),
+        if config.format == Some(FormatName::Alertmanager) {
+            return Ok(Self::Alertmanager(Alertmanager {
+                max_alerts: config.max_alerts.filter(|alerts| *alerts > 0).unwrap_or(usize::MAX),
+                receiver: config.receiver.clone().unwrap_or_else(|| "tidegate".to_owned()),
+                external_url: config.external_url.clone().unwrap_or_default(),
             }));
         }
         let keys = [
-            ("max_alerts", self.max_alerts.is_some()),
-            ("receiver", self.receiver.is_some()),
-            ("external_url", self.external_url.is_some() && self.body.is_none()),
+            ("max_alerts", config.max_alerts.is_some()),
+            ("receiver", config.receiver.is_some()),
+            ("external_url", config.external_url.is_some() && config.body.is_none()),
         ];
         if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) {
             return conflict(key, format!("`{key}` needs `format = \"alertmanager\"`; set it, or remove `{key}`"));
         }
-        let external_url = self.external_url.unwrap_or_default();
-        self.body.map_or(Ok(Format::Tidegate), |body| Body::new(body, &external_url).map(Format::Custom))
+        let external_url = config.external_url.clone().unwrap_or_default();
+        config.body.clone().map_or(Ok(Self::Tidegate), |body| Body::new(body, &external_url).map(Self::Custom))
     }
-}
 
-impl Format {
     /// Adds the capabilities of the receivers of this format.
     pub(crate) fn profile(&self, profile: Profile) -> Profile {
         let alerts = [EventKind::Issue, EventKind::Notification].into();

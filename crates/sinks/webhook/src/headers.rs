@@ -12,6 +12,8 @@ use tidegate_http::{Call, reveal};
 use tidegate_sink::SinkError;
 use zeroize::Zeroizing;
 
+use crate::WebhookConfig;
+
 /// The headers that the sink or the HTTP client must control.
 const RESERVED: [&str; 6] =
     ["connection", "content-length", "transfer-encoding", "webhook-id", "webhook-signature", "webhook-timestamp"];
@@ -20,15 +22,6 @@ const SHORTEST_SECRET: usize = 4;
 
 /// The secrets in a request, to mask in its response.
 pub(crate) type Masks = Vec<Zeroizing<String>>;
-
-#[derive(Debug, Clone, Default)]
-pub(crate) struct HeadersConfig {
-    pub(crate) bearer_token: Option<Secret>,
-    pub(crate) authorization: Option<Secret>,
-    pub(crate) username: Option<String>,
-    pub(crate) password: Option<Secret>,
-    pub(crate) headers: BTreeMap<String, Secret>,
-}
 
 /// The configured headers of every request.
 #[derive(Debug, Clone)]
@@ -44,38 +37,11 @@ enum Credentials {
     Basic { username: String, password: Option<Secret> },
 }
 
-impl HeadersConfig {
-    pub(crate) fn secrets(&self) -> impl Iterator<Item = &Secret> {
-        [&self.bearer_token, &self.authorization, &self.password].into_iter().flatten().chain(self.headers.values())
-    }
-
-    pub(crate) fn build(self) -> Result<Headers, SettingError> {
-        let custom = custom_headers(self.headers)?;
-        if self.password.is_some() && self.username.is_none() {
-            return Err(SettingError::new(Invalid, "password", "`password` needs `username`; set both"));
-        }
-        if self.username.as_ref().is_some_and(|username| username.contains(':')) {
-            let message = "`username` contains `:`, which basic authentication does not allow";
-            return Err(SettingError::new(Invalid, "username", message));
-        }
-        let basic = self.username.map(|username| Credentials::Basic { username, password: self.password });
-        let all = [self.bearer_token.map(Credentials::Bearer), self.authorization.map(Credentials::Header), basic];
-        let mut all: Vec<Credentials> = all.into_iter().flatten().collect();
-        let header = custom.iter().any(|(name, _)| name == AUTHORIZATION).then_some("headers");
-        let keys: Vec<&'static str> = all.iter().map(Credentials::key).chain(header).collect();
-        if let [first, second, ..] = keys[..] {
-            let message = format!("`{first}` and `{second}` both set the header `authorization`; keep one of them");
-            return Err(SettingError::new(Conflict, second, message));
-        }
-        Ok(Headers { credentials: all.pop(), custom })
-    }
-}
-
-fn custom_headers(headers: BTreeMap<String, Secret>) -> Result<Vec<(HeaderName, Secret)>, SettingError> {
+fn custom_headers(headers: &BTreeMap<String, Secret>) -> Result<Vec<(HeaderName, Secret)>, SettingError> {
     let invalid = |problem: String| SettingError::new(Invalid, "headers", format!("`headers` has {problem}"));
     let mut custom: Vec<(HeaderName, Secret)> = Vec::new();
     for (name, value) in headers {
-        let Ok(header) = HeaderName::try_from(&name) else {
+        let Ok(header) = HeaderName::try_from(name) else {
             // A whole header may have been pasted as the name.
             let start = name.split([':', ' ']).next().unwrap_or_default().escape_debug();
             return Err(invalid(format!("an invalid name that begins with `{start}`; use letters, digits and `-`")));
@@ -86,12 +52,38 @@ fn custom_headers(headers: BTreeMap<String, Secret>) -> Result<Vec<(HeaderName, 
         if custom.iter().any(|(known, _)| *known == header) {
             return Err(invalid(format!("`{name}` twice; the case of a name does not matter")));
         }
-        custom.push((header, value));
+        custom.push((header, value.clone()));
     }
     Ok(custom)
 }
 
 impl Headers {
+    pub(crate) fn new(config: &WebhookConfig) -> Result<Self, SettingError> {
+        let custom = custom_headers(&config.headers)?;
+        if config.password.is_some() && config.username.is_none() {
+            return Err(SettingError::new(Invalid, "password", "`password` needs `username`; set both"));
+        }
+        if config.username.as_ref().is_some_and(|username| username.contains(':')) {
+            let message = "`username` contains `:`, which basic authentication does not allow";
+            return Err(SettingError::new(Invalid, "username", message));
+        }
+        let basic =
+            config.username.clone().map(|username| Credentials::Basic { username, password: config.password.clone() });
+        let all = [
+            config.bearer_token.clone().map(Credentials::Bearer),
+            config.authorization.clone().map(Credentials::Header),
+            basic,
+        ];
+        let mut all: Vec<Credentials> = all.into_iter().flatten().collect();
+        let header = custom.iter().any(|(name, _)| name == AUTHORIZATION).then_some("headers");
+        let keys: Vec<&'static str> = all.iter().map(Credentials::key).chain(header).collect();
+        if let [first, second, ..] = keys[..] {
+            let message = format!("`{first}` and `{second}` both set the header `authorization`; keep one of them");
+            return Err(SettingError::new(Conflict, second, message));
+        }
+        Ok(Self { credentials: all.pop(), custom })
+    }
+
     pub(crate) fn has_credentials(&self) -> bool {
         self.credentials.is_some()
     }

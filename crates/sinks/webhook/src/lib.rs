@@ -82,24 +82,19 @@ mod alertmanager;
 mod body;
 mod builder;
 mod config;
-mod deprecated;
 mod dialect;
 mod format;
 mod headers;
 mod payload;
 mod registration;
 mod response;
-mod settings;
 mod signature;
 mod sink;
-mod tls;
 
+pub use body::BodyValue;
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
-#[doc(hidden)]
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{WebhookError, WebhookErrorKind};
 pub use dialect::Webhook;
+pub use format::FormatName;
 pub use registration::registration;
-pub use settings::WebhookSettings;
 pub use sink::WebhookSink;

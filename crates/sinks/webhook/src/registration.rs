@@ -1,9 +1,9 @@
 use tidegate_sink::{Registration, Setup};
 
-use crate::WebhookSettings;
+use crate::WebhookConfig;
 
 /// Returns the registration of `sink = "webhook"`.
-pub fn registration() -> Registration<WebhookSettings> {
+pub fn registration() -> Registration<WebhookConfig> {
     let keys = r#"url = {destination}
 batch = 1000                      # the most log lines or samples in a request
 batch_bytes = "512KiB"
@@ -11,8 +11,8 @@ batch_bytes = "512KiB"
     let setup = Setup::new(keys)
         .with_destination("URL of the webhook, such as https://example.com/hook")
         .with_private_destination();
-    let mut registration = Registration::new("webhook", WebhookSettings::build_sink);
-    registration.set_external_url = WebhookSettings::set_default_external_url;
+    let mut registration = Registration::new("webhook", WebhookConfig::build_sink);
+    registration.set_external_url = WebhookConfig::set_default_external_url;
     registration
         .without_storm_limit()
         .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))

@@ -8,16 +8,23 @@ use serde_json::{Number, Value};
 use tidegate_base::Secret;
 use tidegate_base::setting::marker::SECRET_OR_OTHER;
 
-#[derive(Debug, Clone)]
-pub(crate) enum BodyConfig {
+/// A value in a [custom body](crate::WebhookBuilder::with_body). `From` converts a JSON value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum BodyValue {
+    /// A value that is sent unchanged.
     Constant(Value),
+    /// A secret that is sent as a string.
     Secret(Secret),
+    /// A [template](tidegate_template::TextTemplate).
     Text(String),
+    /// An array.
     List(Vec<Self>),
+    /// An object.
     Table(BTreeMap<String, Self>),
 }
 
-impl BodyConfig {
+impl BodyValue {
     pub(crate) fn has_secrets(&self) -> bool {
         match self {
             Self::Secret(_) => true,
@@ -38,7 +45,7 @@ impl BodyConfig {
     }
 }
 
-impl From<Value> for BodyConfig {
+impl From<Value> for BodyValue {
     fn from(value: Value) -> Self {
         match value {
             Value::String(text) => Self::Text(text),
@@ -51,7 +58,7 @@ impl From<Value> for BodyConfig {
     }
 }
 
-impl<'de> Deserialize<'de> for BodyConfig {
+impl<'de> Deserialize<'de> for BodyValue {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_newtype_struct(SECRET_OR_OTHER, BodyVisitor)
     }
@@ -60,54 +67,54 @@ impl<'de> Deserialize<'de> for BodyConfig {
 struct BodyVisitor;
 
 impl<'de> Visitor<'de> for BodyVisitor {
-    type Value = BodyConfig;
+    type Value = BodyValue;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a template in quotes, a secret, a finite number, true, false, a list or a table")
     }
 
-    fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<BodyConfig, D::Error> {
+    fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<BodyValue, D::Error> {
         deserializer.deserialize_any(self)
     }
 
-    fn visit_unit<E: Error>(self) -> Result<BodyConfig, E> {
-        Ok(BodyConfig::Constant(Value::Null))
+    fn visit_unit<E: Error>(self) -> Result<BodyValue, E> {
+        Ok(BodyValue::Constant(Value::Null))
     }
 
-    fn visit_bool<E: Error>(self, flag: bool) -> Result<BodyConfig, E> {
-        Ok(BodyConfig::Constant(flag.into()))
+    fn visit_bool<E: Error>(self, flag: bool) -> Result<BodyValue, E> {
+        Ok(BodyValue::Constant(flag.into()))
     }
 
-    fn visit_i64<E: Error>(self, number: i64) -> Result<BodyConfig, E> {
-        Ok(BodyConfig::Constant(number.into()))
+    fn visit_i64<E: Error>(self, number: i64) -> Result<BodyValue, E> {
+        Ok(BodyValue::Constant(number.into()))
     }
 
-    fn visit_u64<E: Error>(self, number: u64) -> Result<BodyConfig, E> {
-        Ok(BodyConfig::Constant(number.into()))
+    fn visit_u64<E: Error>(self, number: u64) -> Result<BodyValue, E> {
+        Ok(BodyValue::Constant(number.into()))
     }
 
-    fn visit_f64<E: Error>(self, number: f64) -> Result<BodyConfig, E> {
-        let finite = Number::from_f64(number).map(|number| BodyConfig::Constant(number.into()));
+    fn visit_f64<E: Error>(self, number: f64) -> Result<BodyValue, E> {
+        let finite = Number::from_f64(number).map(|number| BodyValue::Constant(number.into()));
         finite.ok_or_else(|| E::custom(format_args!("found {number}; JSON has only finite numbers")))
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<BodyConfig, E> {
-        Ok(BodyConfig::Text(text.to_owned()))
+    fn visit_str<E: Error>(self, text: &str) -> Result<BodyValue, E> {
+        Ok(BodyValue::Text(text.to_owned()))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<BodyConfig, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<BodyValue, A::Error> {
         let mut items = Vec::new();
         while let Some(item) = list.next_element()? {
             items.push(item);
         }
-        Ok(BodyConfig::List(items))
+        Ok(BodyValue::List(items))
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<BodyConfig, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<BodyValue, A::Error> {
         let mut table = BTreeMap::new();
         while let Some((key, item)) = map.next_entry()? {
             table.insert(key, item);
         }
-        Ok(BodyConfig::of_table(table))
+        Ok(BodyValue::of_table(table))
     }
 }

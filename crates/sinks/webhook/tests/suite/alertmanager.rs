@@ -16,7 +16,7 @@ struct Lane {
 }
 
 impl Lane {
-    fn new(builder: WebhookBuilder<WebhookSink>) -> Self {
+    fn new(builder: WebhookBuilder) -> Self {
         let transport = RecordedTransport::new([response(200, "ok")]);
         let webhook = builder.with_alertmanager_format().build_dialect().expect("a webhook");
         Self { sink: WebhookSink::new(webhook, transport.clone()), transport, prior: None }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tidegate_base::error::describe;
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_sink::Sink;
-use tidegate_sink_webhook::{WebhookSettings, WebhookSink};
+use tidegate_sink_webhook::{WebhookConfig, WebhookSink};
 use tidegate_testkit::acceptance::deliver_until_accepted;
 use tidegate_testkit::sample::{self, Episode};
 
@@ -63,7 +63,7 @@ fn rejects_invalid_settings() {
         (json!({ "ca_file": "Cargo.toml" }), "ca_file", "there is no certificate"),
     ] {
         settings["url"] = URL.into();
-        let settings: WebhookSettings = serde_json::from_value(settings).expect("settings");
+        let settings: WebhookConfig = serde_json::from_value(settings).expect("settings");
         let error = settings.build_sink().expect_err(message);
         let shown = describe(&error);
         assert!(error.key() == key && shown.contains(message) && !shown.contains("s3cret"), "{shown}");

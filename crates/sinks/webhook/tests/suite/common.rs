@@ -19,7 +19,7 @@ pub(crate) const SECRET: &str = "whsec_dGlkZWdhdGUtYWNjZXB0YW5jZS1zZWNyZXQtMDE="
 pub(crate) const OLD_SECRET: &str = "whsec_b2xkLXNlY3JldC1vbGQtc2VjcmV0LTAx";
 pub(crate) const URL: &str = "https://receiver.example.com/hook/s3cretPath?key=s3cretKey";
 
-pub(crate) fn webhook(url: &str) -> WebhookBuilder<WebhookSink> {
+pub(crate) fn webhook(url: &str) -> WebhookBuilder {
     WebhookSink::builder().with_url(url).with_secret(Secret::literal(SECRET))
 }
 

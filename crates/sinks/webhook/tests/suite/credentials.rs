@@ -7,7 +7,7 @@ use http::Response;
 use serde_json::{Value, json};
 use tidegate_sink::SinkErrorKind::{Unauthorized, Unavailable};
 use tidegate_sink::{Outcome, Sink};
-use tidegate_sink_webhook::{WebhookSettings, WebhookSink};
+use tidegate_sink_webhook::{WebhookConfig, WebhookSink};
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Server, text};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -21,7 +21,7 @@ use crate::common::{deliver, kind, message};
 
 fn sink(url: &str, mut settings: Value) -> WebhookSink {
     settings["url"] = url.into();
-    serde_json::from_value::<WebhookSettings>(settings).expect("settings").build_sink().expect("a sink")
+    serde_json::from_value::<WebhookConfig>(settings).expect("settings").build_sink().expect("a sink")
 }
 
 async fn post(sink: &WebhookSink) -> Outcome {

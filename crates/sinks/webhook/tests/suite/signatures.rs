@@ -12,7 +12,7 @@ use tidegate_testkit::sample;
 use crate::common::{OLD_SECRET, RecordedTransport, SECRET, URL, logs, response, webhook};
 
 /// Returns requests with events of each kind. They are signed at the current time, which the other implementation checks.
-async fn requests(builder: WebhookBuilder<WebhookSink>) -> Vec<Request<Bytes>> {
+async fn requests(builder: WebhookBuilder) -> Vec<Request<Bytes>> {
     let transport = RecordedTransport::new([response(204, "")]);
     let sink = WebhookSink::new(builder.build_dialect().expect("a webhook"), transport.clone());
     let mut batch = logs(20);
