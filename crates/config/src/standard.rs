@@ -38,7 +38,7 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_otlp::registration());
         #[cfg(feature = "sink-pagerduty")]
         let registry = registry.with_registration(tidegate_sink_pagerduty::registration());
-        #[cfg(feature = "sink-slack-messages")]
+        #[cfg(feature = "sink-slack")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
         #[cfg(feature = "sink-teams")]
         let registry = registry.with_registration(tidegate_sink_teams::registration());

@@ -263,7 +263,7 @@ pub mod sinks {
     #[doc(inline)]
     pub use tidegate_sink_pagerduty as pagerduty;
     /// Feature `sink-slack`.
-    #[cfg(feature = "sink-slack-messages")]
+    #[cfg(feature = "sink-slack")]
     #[doc(inline)]
     pub use tidegate_sink_slack as slack;
     /// Feature `sink-teams`.
