@@ -46,9 +46,8 @@ pub(crate) use self::names::source_name;
 pub(crate) use self::server::{checked as checked_token, tls_files};
 
 /// The top-level keys.
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 15] = [
     "state_dir",
-    "journal_size",
     "bulk_size",
     "guide_url",
     "acknowledgement_timeout",

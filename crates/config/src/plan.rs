@@ -67,28 +67,22 @@ impl Heartbeat {
     }
 }
 
-/// The folder and the maximum sizes of the stores.
+/// The state directory and the maximum size of the bulk log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Storage {
     pub(crate) dir: Option<PathBuf>,
-    pub(crate) journal_bytes: u64,
     pub(crate) bulk_bytes: u64,
 }
 
 impl Storage {
     /// Returns settings to open the stores in `dir` without their configuration. No stored data is dropped.
     pub fn at(dir: impl Into<PathBuf>) -> Self {
-        Self { dir: Some(dir.into()), journal_bytes: u64::MAX, bulk_bytes: u64::MAX }
+        Self { dir: Some(dir.into()), bulk_bytes: u64::MAX }
     }
 
     /// Returns the folder, `state_dir`; `None` if everything is kept in memory.
     pub fn dir(&self) -> Option<&Path> {
         self.dir.as_deref()
-    }
-
-    /// Returns `journal_size`, which has no effect any more.
-    pub fn journal_bytes(&self) -> u64 {
-        self.journal_bytes
     }
 
     /// Returns the maximum size of the bulk log in bytes, `bulk_size`. A full bulk log drops the oldest logs and metrics.

@@ -21,7 +21,7 @@ impl Registry {
     ///
     /// The secrets have `"writeOnly": true`. A setting of a sink has `"format": "uri"` if its name ends with `url` or `endpoint`.
     pub fn schema(&self) -> Value {
-        let top = "state_dir = 1\njournal_size = 1\nbulk_size = 1\nguide_url = 1\nacknowledgement_timeout = 1\n\
+        let top = "state_dir = 1\nbulk_size = 1\nguide_url = 1\nacknowledgement_timeout = 1\n\
              [status]\n[intake]\n[heartbeat]\n[shared_state]\n[[mute]]\n[[inhibit]]\n[[check]]\n[[rule]]\nmetric = 1\n[[rule]]\nlog = 1\n"
             .to_owned();
         let sources =

@@ -17,9 +17,9 @@ use tokio::time::timeout;
 use crate::common::TIME_LIMIT;
 use crate::common::site::Site;
 
-/// Small logs, and an issue as soon as a volume is more than 80 % full.
+/// A small bulk log, and an issue as soon as a volume is more than 80 % full.
 const CONFIG: &str = "\
-    journal_size = \"1MiB\"\nbulk_size = \"1MiB\"\n[[source]]\ntype = \"feed\"\nsocket = \"feed.sock\"\n\
+    bulk_size = \"1MiB\"\n[[source]]\ntype = \"feed\"\nsocket = \"feed.sock\"\n\
     [detector.disk-usage]\nopen = { above = 0.8, for = \"0\" }\nclose = { for = \"0\" }\n\
     stale_after = \"1h\"\n";
 

@@ -1,4 +1,4 @@
-//! The folder and the sizes of the stores.
+//! The state directory and the size of the bulk log.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use crate::{ConfigErrorKind, Section, SizeConfig, Storage};
 
 /// The default folder, next to the configuration file.
 const FOLDER: &str = "tidegate-state";
-/// The default maximum size of each log: 1 GiB.
+/// The default maximum size of the bulk log: 1 GiB.
 const SIZE: u64 = 1 << 30;
 /// The smallest size accepted: 1 MiB, enough for the events of a minute in which a sink is unavailable.
 const MIN_SIZE: u64 = 1 << 20;
@@ -18,7 +18,6 @@ const MIN_SIZE: u64 = 1 << 20;
 pub(super) fn read(report: &Report<'_>, root: &Table) -> Storage {
     Storage {
         dir: folder(report, root).map(|folder| report.document.folder().join(folder)),
-        journal_bytes: size(report, root, "journal_size"),
         bulk_bytes: size(report, root, "bulk_size"),
     }
 }

@@ -226,11 +226,18 @@ fn state_folder_defaults_to_the_folder_of_the_file() {
     let path = |storage: &tidegate_config::Storage| storage.dir().map(|dir| dir.display().to_string());
     let default = storage("");
     assert_eq!(path(&default).as_deref(), Some("/etc/tidegate/tidegate-state"));
-    assert_eq!((default.journal_bytes(), default.bulk_bytes()), (1 << 30, 1 << 30));
-    let other = storage("state_dir = \"/var/lib/tidegate\"\njournal_size = \"64MiB\"\nbulk_size = \"2GiB\"");
+    assert_eq!(default.bulk_bytes(), 1 << 30);
+    let other = storage("state_dir = \"/var/lib/tidegate\"\nbulk_size = \"2GiB\"");
     assert_eq!(path(&other).as_deref(), Some("/var/lib/tidegate"));
-    assert_eq!((other.journal_bytes(), other.bulk_bytes()), (64 << 20, 2 << 30));
+    assert_eq!(other.bulk_bytes(), 2 << 30);
     assert_eq!(path(&storage("state_dir = \"\"")), None);
+}
+
+#[test]
+fn bulk_size_has_a_minimum() {
+    let text = "bulk_size = \"64KiB\"\n[[integration]]\nname = \"a\"\nsink = \"console\"\n";
+    let errors = Config::parse("tidegate.toml", text).expect("valid TOML").build(&registry()).expect_err("too small");
+    assert!(errors.to_string().contains("`bulk_size` is too small; it must be at least \"1MiB\""), "{errors}");
 }
 
 const CLUSTER: &str = r#"

@@ -68,8 +68,6 @@ fn tables_in_the_manual_are_current() {
         // The node agent's `allow_http` has its own description, so it stays in that table.
         let is_service = group.starts_with("sink.") && group != "sink.tidegate";
         common.extend(keys.extract_if(.., |(key, _)| is_service && key == "allow_http"));
-        // It has no effect, as the schema says.
-        keys.retain(|(key, _)| key != "journal_size");
         check(&group, keys);
     }
     common.dedup();
