@@ -177,7 +177,6 @@ mod credential;
 mod detectors;
 mod difference;
 mod document;
-mod earlier_defaults;
 mod error;
 #[cfg(feature = "forward")]
 mod forward;

@@ -10,7 +10,7 @@ use tidegate_router::{MONITORING_DOWN, OWN_KINDS, STANDBY_MISSING};
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
 use crate::service::refuse_setting;
-use crate::{ConfiguredSource, Refused, Section, earlier_defaults};
+use crate::{ConfiguredSource, Refused, Section};
 
 /// The kind of issue for a failed [test message](crate::PlannedIntegration::test_every).
 pub const TEST_FAILED: &str = "test-failed";
@@ -62,9 +62,7 @@ impl Registry {
         kind: impl Into<String>,
         factory: impl Fn(&Section<'_>) -> Result<ConfiguredSource, Refused> + Send + Sync + 'static,
     ) -> Self {
-        let kind = kind.into();
-        self.aliases.extend(earlier_defaults::aliases(&kind));
-        self.sources.insert(kind, Box::new(factory));
+        self.sources.insert(kind.into(), Box::new(factory));
         self
     }
 
@@ -94,9 +92,7 @@ impl Registry {
         factory: impl Fn(&Section<'_>) -> Result<S, Refused> + Send + Sync + 'static,
     ) -> Self {
         let kind = kind.into();
-        self.aliases.extend(earlier_defaults::aliases(&kind));
-        let mut metadata =
-            self.sinks.remove(&kind).map_or_else(|| earlier_defaults::metadata(&kind), |entry| entry.metadata);
+        let mut metadata = self.sinks.remove(&kind).map(|entry| entry.metadata).unwrap_or_default();
         // The new sink may ignore their values, or have settings with the same names.
         metadata.fields.clear();
         let build: Factory<Box<dyn Sink>> = Box::new(move |section| Ok(Box::new(factory(section)?)));

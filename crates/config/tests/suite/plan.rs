@@ -319,7 +319,7 @@ fn stale_after_of_consensus_must_be_three_gossip_intervals() {
 #[test]
 fn accepts_the_connection_strings_of_database_clients() {
     let nodes = "nodes = \"esdb://ops:s3cret@10.0.0.1,10.0.0.2:2114?tls=true&nodePreference=leader\"\n";
-    let plan = with(&format!("[[source]]\ntype = \"eventstoredb\"\ncluster = \"orders\"\n{nodes}"));
+    let plan = with(&format!("[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\n{nodes}"));
     let named: Vec<_> = plan.sources()[0].resources().iter().map(ToString::to_string).collect();
     let expected = ["cluster orders", "node 10.0.0.1:2113 of cluster orders", "node 10.0.0.2:2114 of cluster orders"];
     assert_eq!(named, expected);
@@ -360,7 +360,7 @@ fn detectors_for_logs_of_kurrentdb_need_such_a_source() {
 fn accepts_files_as_editors_save_them() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("tidegate.toml");
-    let text = "[[source]]\ntype = \"EventStoreDB\"\ncluster = \"a\"\nnodes = \"https://b\"\n\n\
+    let text = "[[source]]\ntype = \"KurrentDB\"\ncluster = \"a\"\nnodes = \"https://b\"\n\n\
                 [[integration]]\nname = \"ops\"\nsink = \"Console\"\n";
     for text in [text.replace('\n', "\r\n"), text.replace('\n', "\r"), format!("\u{feff}{text}")] {
         std::fs::write(&file, &text).expect("written");
