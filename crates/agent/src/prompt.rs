@@ -1,7 +1,6 @@
 //! Reads answers from the terminal.
 
 use std::io::{self, BufRead, ErrorKind};
-use std::time::Duration;
 
 /// The byte of Ctrl-C.
 const INTERRUPT: u8 = 3;
@@ -12,29 +11,12 @@ pub(crate) fn line(question: &str) -> io::Result<Vec<u8>> {
     read_line()
 }
 
-/// Like [`line`], but returns an empty line at the end of the input, and if nothing arrives within `timeout`.
-pub(crate) fn optional_line(question: &str, timeout: Duration) -> io::Result<Vec<u8>> {
-    eprint!("{question}\n> ");
-    if !has_input_within(timeout) {
-        eprintln!("No answer; skipping this question.");
-        return Ok(Vec::new());
-    }
-    match read_line() {
+/// Like [`line`], but returns an empty line at the end of the input.
+pub(crate) fn optional_line(question: &str) -> io::Result<Vec<u8>> {
+    match line(question) {
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(Vec::new()),
         result => result,
     }
-}
-
-#[cfg(unix)]
-fn has_input_within(timeout: Duration) -> bool {
-    use rustix::event::{PollFd, PollFlags, poll};
-
-    poll(&mut [PollFd::new(&io::stdin(), PollFlags::IN)], timeout.try_into().ok().as_ref()) != Ok(0)
-}
-
-#[cfg(not(unix))]
-fn has_input_within(_timeout: Duration) -> bool {
-    true
 }
 
 /// Reads the further lines of an indented JSON object, up to its end or an empty line. Returns them as one line.

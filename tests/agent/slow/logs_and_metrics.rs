@@ -120,6 +120,7 @@ impl User {
             ("Send alerts", "jsm\n"),
             ("API key", &format!("{JIRA_KEY}\n")),
             ("Send alerts", "\n"),
+            ("Heartbeat URL", "\n"),
         ];
         output(run_at_terminal(self.command(&["init"]), &dialogue));
         let file = self.directory.path().join("tidegate.toml");

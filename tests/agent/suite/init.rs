@@ -103,8 +103,8 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
             ("App-level token", "xapp-1-s3cret\n"),
             ("Send alerts", "opsgenie\n"),
             ("API key", "xoxb-1\n"),
-            // Like a script for an earlier version, this does not answer the question about the heartbeat.
             ("warning: ", "\n"),
+            ("Heartbeat URL", "\n"),
         ],
     );
     assert_eq!(ended.code, Some(0), "{ended:?}");

@@ -1,25 +1,18 @@
 //! The questions of `tidegate init`. Each is repeated until the configuration is valid with its answer.
 
 use std::io;
-use std::time::Duration;
 
 use tidegate::base::expand_home;
 use tidegate::config::Registry;
 use tidegate::sinks::console::escape;
-use tokio::time::Instant;
 
 use super::integration::{Integration, sink_names};
 use super::settings::{APP_TOKEN_FILE, HEARTBEAT_FILE, PASSWORD_FILE, Settings, path_in};
 use crate::prompt;
 
-/// The time within which a script answers each question.
-const SCRIPT_DELAY: Duration = Duration::from_secs(2);
-/// The wait for the last answer of a person, who may first have to create the check. A slow script continues after it.
-const PERSON_DELAY: Duration = Duration::from_mins(5);
-
 /// Asks for all settings.
 pub(super) async fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
-    let mut dialogue = Dialogue { settings, registry, is_script: true };
+    let mut dialogue = Dialogue { settings, registry };
     let question = "Addresses of your KurrentDB nodes, such as https://node1:2113 (empty: only monitor this machine)";
     dialogue.ask(question, |settings, answer| {
         settings.nodes = nodes(answer);
@@ -53,8 +46,6 @@ fn is_yes(answer: &str) -> Result<bool, String> {
 struct Dialogue<'a> {
     settings: &'a mut Settings,
     registry: &'a Registry,
-    /// Whether each answer so far has come at once.
-    is_script: bool,
 }
 
 impl Dialogue<'_> {
@@ -122,25 +113,19 @@ impl Dialogue<'_> {
         Ok(true)
     }
 
-    /// Scripts for earlier versions do not answer this question, so the wait is limited.
     fn ask_for_heartbeat(&mut self) -> io::Result<()> {
         if self.settings.secret_path(HEARTBEAT_FILE).exists() {
             eprintln!("Using the heartbeat URL in the file {HEARTBEAT_FILE}.");
             self.settings.has_heartbeat = true;
             return Ok(());
         }
-        let timeout = if self.is_script { SCRIPT_DELAY } else { PERSON_DELAY };
         let question =
             "Heartbeat URL of a service that alerts you if the agent stops, such as healthchecks.io (empty: none)";
-        self.repeat(
-            question,
-            |question| prompt::optional_line(question, timeout),
-            |settings, answer| {
-                settings.secrets.insert(HEARTBEAT_FILE.to_owned(), answer.to_owned());
-                settings.has_heartbeat = true;
-                Ok(())
-            },
-        )
+        self.repeat(question, prompt::optional_line, |settings, answer| {
+            settings.secrets.insert(HEARTBEAT_FILE.to_owned(), answer.to_owned());
+            settings.has_heartbeat = true;
+            Ok(())
+        })
     }
 
     fn ask_about_buttons(&mut self) -> io::Result<()> {
@@ -189,9 +174,7 @@ impl Dialogue<'_> {
         mut apply: impl FnMut(&mut Settings, &str) -> Result<(), String>,
     ) -> io::Result<()> {
         loop {
-            let asked_at = Instant::now();
             let line = read(question)?;
-            self.is_script &= asked_at.elapsed() < SCRIPT_DELAY;
             let mut changed = self.settings.clone();
             let result = match str::from_utf8(&line).map(str::trim) {
                 Ok("") => return Ok(()),
