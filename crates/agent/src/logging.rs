@@ -105,9 +105,6 @@ const SDK: [&str; 5] = ["aws_config", "aws_runtime", "aws_sdk", "aws_sigv4", "aw
 
 const CRATE: &str = env!("CARGO_CRATE_NAME");
 
-/// The parents that a directive may omit: earlier versions had `tidegate::reload` for `tidegate::run::reload`.
-const PARENTS: [&str; 3] = ["", "run::", "run::requests::"];
-
 /// Parses the default level and the levels of single modules.
 fn targets(text: &str) -> Result<Targets, String> {
     let mut targets = Targets::new().with_default(LevelFilter::WARN);
@@ -124,10 +121,9 @@ fn targets(text: &str) -> Result<Targets, String> {
             Some(target) if is_sdk(target) && level > Level::INFO => {
                 return Err(format!("{directive:?} would log keys; the highest level of the AWS SDK is info"));
             }
-            Some(target) => match own_module(target) {
-                Some(module) => {
-                    targets.with_targets(PARENTS.map(|parent| (format!("{CRATE}::{parent}{module}"), level)))
-                }
+            // `tidegate` is short for the name of this crate.
+            Some(target) => match target.strip_prefix("tidegate::") {
+                Some(module) => targets.with_target(format!("{CRATE}::{module}"), level),
                 None => targets.with_target(target, level),
             },
             None => targets.with_default(level),
@@ -137,12 +133,6 @@ fn targets(text: &str) -> Result<Targets, String> {
         targets = SDK.into_iter().fold(targets, |targets, part| targets.with_target(part, Level::INFO));
     }
     Ok(targets)
-}
-
-/// Returns the path of a module in this crate, whose name may also be written as `tidegate`.
-fn own_module(target: &str) -> Option<&str> {
-    let (name, module) = target.split_once("::")?;
-    (name == "tidegate" || name == CRATE).then_some(module)
 }
 
 /// Prints each message as one line without control characters, as it may quote text of other programs.
@@ -189,11 +179,11 @@ mod tests {
     }
 
     #[test]
-    fn modules_of_earlier_versions_select_the_same_messages() {
+    fn modules_of_this_crate_can_start_with_tidegate() {
         for (directive, module) in [
-            ("tidegate::reload=error", "tidegate_agent_lib::run::reload"),
-            ("tidegate_agent_lib::shard=error", "tidegate_agent_lib::run::shard::member"),
-            ("tidegate::close=error", "tidegate_agent_lib::run::requests::close"),
+            ("tidegate::run::reload=error", "tidegate_agent_lib::run::reload"),
+            ("tidegate_agent_lib::run::shard=error", "tidegate_agent_lib::run::shard::member"),
+            ("tidegate::run::requests::close=error", "tidegate_agent_lib::run::requests::close"),
         ] {
             let targets = targets(directive).expect(directive);
             assert!(!targets.would_enable(module, &Level::WARN), "{directive}");
