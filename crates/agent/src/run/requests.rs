@@ -43,7 +43,7 @@ pub(crate) enum Request {
     Route(route::Request),
     /// The recipients of the built-in alerts, as JSON.
     Routing,
-    /// The status without options.
+    /// The status without options. Only the command of version 0.1.7 sends it.
     Status,
     StatusWith(status::Request),
     Clusters(clusters::Request),
