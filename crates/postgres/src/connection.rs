@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join3};
 use tidegate_base::Secret;
-use tidegate_base::renewal::{Build, LastGood};
+use tidegate_base::renewal::LastGood;
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
@@ -45,7 +45,7 @@ pub(crate) struct Servers {
 
 impl Servers {
     pub(crate) fn new(url: Secret) -> Result<Self, StoreError> {
-        let settings = LastGood::new(Arc::new(Settings::read(&url, Build::First)?));
+        let settings = LastGood::new(Arc::new(Settings::read(&url)?));
         Ok(Self { url, settings, first: AtomicUsize::new(0) })
     }
 

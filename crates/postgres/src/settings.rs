@@ -4,7 +4,6 @@ use std::fmt;
 
 use tidegate_base::Secret;
 use tidegate_base::error::describe;
-use tidegate_base::renewal::Build;
 use tidegate_store::{StoreError, StoreErrorKind};
 
 use crate::tls::Connector;
@@ -16,16 +15,16 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn read(url: &Secret, build: Build) -> Result<Self, StoreError> {
+    pub(crate) fn read(url: &Secret) -> Result<Self, StoreError> {
         let url = url.reveal().map_err(|error| StoreError::new(StoreErrorKind::Invalid, describe(&error)))?;
         let (list, files) = url::parse(&url)?;
-        let tls = if list.iter().any(Server::uses_tls) { Connector::new(&files, build)? } else { Connector::default() };
+        let tls = if list.iter().any(Server::uses_tls) { Connector::new(&files)? } else { Connector::default() };
         Ok(Self { list, tls })
     }
 
     /// Reads the settings again.
     pub(crate) fn renew(&self, url: &Secret) -> Result<Self, StoreError> {
-        let renewed = Self::read(url, Build::Renewal)?;
+        let renewed = Self::read(url)?;
         // The lease and the loaded state are valid only in the first database.
         if renewed.to_string() != self.to_string() {
             return Err(invalid("now names other hosts or another database, which needs a restart"));
@@ -56,12 +55,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_empty_ca_file_is_refused() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let url = format!("postgres://u:one@localhost/d?sslmode=require&sslrootcert={}", file.path().display());
+        let error = Settings::read(&Secret::literal(url)).err().expect("an empty file");
+        assert!(error.to_string().contains("names an empty `sslrootcert`; save the CA certificate"), "{error}");
+    }
+
+    #[test]
     fn renewal_changes_the_password_but_not_the_database() {
         let directory = tempfile::tempdir().expect("a directory");
         let [url_file, passfile] = ["url", "passwords"].map(|name| directory.path().join(name));
         write(&url_file, "postgres://u:one@localhost/d").expect("written");
         let url = Secret::from_file(&url_file);
-        let first = Settings::read(&url, Build::First).expect("valid");
+        let first = Settings::read(&url).expect("valid");
         let with_passfile = format!("postgres://u@localhost/d?passfile={}", passfile.display());
         let with_ca = format!("postgres://u:one@localhost/d?sslmode=require&sslrootcert={}", passfile.display());
         for (text, passwords, expected) in [

@@ -11,7 +11,6 @@ use futures_util::future::BoxFuture;
 use ring::digest::{self, Algorithm};
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tidegate_base::renewal::Build;
 use tidegate_http::tls::{Identity, configure, configure_for_any_name};
 use tidegate_store::StoreError;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -26,11 +25,12 @@ use crate::url::{Files, invalid};
 pub(crate) struct Connector(Option<Arc<ClientConfig>>);
 
 impl Connector {
-    pub(crate) fn new(files: &Files, build: Build) -> Result<Self, StoreError> {
+    pub(crate) fn new(files: &Files) -> Result<Self, StoreError> {
         let authorities = read("sslrootcert", files.authorities.as_deref())?;
-        // Earlier versions start with an empty file.
-        if build == Build::Renewal && authorities.as_ref().is_some_and(Vec::is_empty) {
-            return Err(invalid("names an empty `sslrootcert`"));
+        if authorities.as_ref().is_some_and(Vec::is_empty) {
+            return Err(invalid(
+                "names an empty `sslrootcert`; save the CA certificate in that file, or remove the parameter",
+            ));
         }
         let authorities = authorities.unwrap_or_default();
         let certificates = read("sslcert", files.certificate.as_deref())?;
