@@ -23,7 +23,7 @@ use crate::response::Refusal;
 pub(crate) const ROLE: &str = "/v1/peer/role";
 pub(crate) const ALERTS: &str = "/v1/peer/alerts";
 pub(crate) const PROGRESS: &str = "/v1/peer/progress";
-/// The query for [`ALERTS`] with which a standby accepts a receipt. An earlier version would take it for a save.
+/// The query for [`ALERTS`]. Without it, an active agent of version 0.1.7 returns no receipt.
 pub(crate) const WITH_RECEIPT: &str = "receipt";
 /// The parameter of [`ROLE`] with the name of the caller.
 pub(crate) const FROM: &str = "from";
@@ -82,11 +82,10 @@ pub(crate) fn alerts<S: Clone + Send + Sync + 'static>(peers: Peers, intake: Arc
 }
 
 async fn accept(State((peers, intake)): State<(Peers, Arc<Intake>)>, request: Request) -> Result<Response, Refusal> {
-    let accepts_receipt = request.uri().query() == Some(WITH_RECEIPT);
     let (body, _permit) = intake.gate.read_body(request.into_body(), posted::MAX_BODY_MIB).await?;
     let mut response = ().into_response();
     let submit = async |alerts| match relay::submit(&peers, &intake, alerts).await {
-        Err(Unsaved::Accepted(receipt)) if accepts_receipt => {
+        Err(Unsaved::Accepted(receipt)) => {
             response = (StatusCode::ACCEPTED, respond(Ok(receipt))).into_response();
             Ok(())
         }

@@ -67,12 +67,8 @@ async fn send(peers: &Peers, alerts: Vec<Alert>) -> Result<(), Unsaved> {
 }
 
 async fn progress(peers: &Peers) -> Result<Progress, String> {
-    match call(peers, Request::get(routes::PROGRESS).body(Body::empty())).await {
-        Ok(body) => parse(&body),
-        // An agent of an earlier version has taken over. No takeover has the number 0.
-        Err(Failure { code: Some(StatusCode::NOT_FOUND), .. }) => Ok(Progress { epoch: 0, open: None }),
-        Err(Failure { reason, .. }) => Err(reason),
-    }
+    let result = call(peers, Request::get(routes::PROGRESS).body(Body::empty())).await;
+    parse(&result.map_err(|failure| failure.reason)?)
 }
 
 /// Sends a request to the active agent.

@@ -9,7 +9,6 @@ use tokio::time::sleep;
 use super::Member;
 use super::machine::RENEWALS_PER_LEASE;
 use crate::failure::chain;
-use crate::program::PROGRAM;
 
 /// The leases without a request after which a standby is reported.
 pub(super) const SILENT_LEASES: u32 = 3;
@@ -22,11 +21,9 @@ impl Contacts {
     /// Records a renewal. `callers` have reached this agent since the last one.
     pub(super) fn renewed(&mut self, agents: &[AgentStatus], callers: &BTreeSet<String>) {
         let before = std::mem::take(&mut self.0);
-        for AgentStatus { name, version, .. } in agents.iter().filter(|agent| agent.role == AgentRole::Standby) {
-            // An earlier version sends no requests.
-            let is_silent = version == PROGRAM.version() && !callers.contains(name);
+        for AgentStatus { name, .. } in agents.iter().filter(|agent| agent.role == AgentRole::Standby) {
             let renewals = before.get(name).map_or(1, |renewals| renewals.saturating_add(1));
-            self.0.insert(name.clone(), if is_silent { renewals } else { 0 });
+            self.0.insert(name.clone(), if callers.contains(name) { 0 } else { renewals });
         }
     }
 
@@ -59,9 +56,10 @@ mod tests {
     use chrono::DateTime;
 
     use super::*;
+    use crate::program::PROGRAM;
 
     #[test]
-    fn a_standby_of_this_version_is_cut_off_after_three_silent_leases() {
+    fn a_standby_of_any_version_is_cut_off_after_three_silent_leases() {
         let standby = |name, version| AgentStatus::new(name, "", AgentRole::Standby, version, DateTime::UNIX_EPOCH);
         let agents = [standby("b", PROGRAM.version()), standby("old", "0.0.0")];
         let mut contacts = Contacts::default();
@@ -69,8 +67,8 @@ mod tests {
             assert_eq!(contacts.cut_off(), None);
             contacts.renewed(&agents, &BTreeSet::new());
         }
-        assert_eq!(contacts.cut_off(), Some(vec!["b".to_owned()]));
-        contacts.renewed(&agents, &["b".to_owned()].into());
+        assert_eq!(contacts.cut_off(), Some(vec!["b".to_owned(), "old".to_owned()]));
+        contacts.renewed(&agents, &["b".to_owned(), "old".to_owned()].into());
         assert_eq!(contacts.cut_off(), Some(Vec::new()));
     }
 }
