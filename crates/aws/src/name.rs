@@ -12,3 +12,14 @@ pub fn shorten(name: &str, limit: usize, mark: &str) -> String {
     }
     short
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn shortened_names_never_change() {
+        assert_eq!(
+            super::shorten("abcdef", 68, "%"),
+            "abc%bef57ec7f53a6d40beb640a780a639c83bc29ac8a9816f1fc6c5c6dcd93c4721"
+        );
+    }
+}

@@ -78,4 +78,11 @@ mod tests {
             assert_eq!(url(address), None, "{address}");
         }
     }
+
+    #[test]
+    fn escapes_never_change() {
+        let ascii: String = ('\u{1f}'..='\u{7f}').filter(|letter| !letter.is_alphanumeric()).collect();
+        let link = Link::new("Runbook", &format!("https://a/{ascii}")).expect("a link");
+        assert_eq!(link.url, "https://a/%1F%20!%22#$%&%27()*+,-./:;%3C=%3E?@[%5C]%5E_%60%7B%7C%7D~%7F");
+    }
 }

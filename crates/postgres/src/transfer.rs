@@ -294,3 +294,17 @@ fn summary(records: &Records, repeated: bool) -> Transfer {
 fn invalid(context: String) -> StoreError {
     StoreError::new(StoreErrorKind::Invalid, context)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checksums_of_backups_never_change() {
+        let records = Records::from([((Space::Catalog, "a".to_owned()), Bytes::from("bc"))]);
+        assert_eq!(
+            summary(&records, false).checksum,
+            "6ff80584b845cbb91705693aefaf94b9d1a4f1763a2dea90a33cd00457292c4f"
+        );
+    }
+}

@@ -81,4 +81,9 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn escaped_names_never_change() {
+        assert_eq!(at("a/%:*_ü\n\u{85}", "[::1]_*"), "a%2F%25%3A%2A_ü%0A%C2%85/[__1]%5F%2A");
+    }
 }

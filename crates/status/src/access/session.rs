@@ -83,4 +83,9 @@ mod tests {
         assert!(!is_accepted("s3cret", 0, &format!("{}=", name("s3cret"))), "empty");
         assert_ne!(name("s3cret"), name("other"), "two agents on one host");
     }
+
+    #[test]
+    fn digests_never_change() {
+        assert_eq!(digest("s3cret", "a"), "867f0987c003fefc53050cb183cab08542541d365bd4b3e7b2b114744c2a9001");
+    }
 }
