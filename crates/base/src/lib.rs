@@ -43,6 +43,9 @@ pub mod setting;
 pub mod sort;
 #[doc(hidden)]
 pub mod task;
+#[cfg(feature = "encodings")]
+#[doc(hidden)]
+pub mod text;
 #[cfg(feature = "time-zones")]
 mod time_zone;
 mod units;

@@ -111,7 +111,7 @@ impl Secret {
     ///
     /// # Errors
     /// If the variable is not set, the file is missing, unreadable, over 64 KiB or not a regular file, or the secret is
-    /// empty or not UTF-8. The error names the variable or file and never contains the secret.
+    /// empty or not text. The error names the variable or file and never contains the secret.
     pub fn reveal(&self) -> Result<Revealed, SecretError> {
         let text = match &self.origin {
             Origin::Literal(value) => Arc::clone(value),
@@ -173,8 +173,7 @@ impl Secret {
         if bytes.len() as u64 > MAX_BYTES {
             return Err(self.error(SecretErrorKind::TooLarge, None));
         }
-        let text = std::str::from_utf8(&bytes).map_err(|_| self.error(SecretErrorKind::NotText, None))?;
-        Ok(Zeroizing::new(content(text).to_owned()))
+        decode(&bytes).ok_or_else(|| self.error(SecretErrorKind::NotText, None))
     }
 
     fn error(&self, kind: SecretErrorKind, source: Option<Arc<std::io::Error>>) -> SecretError {
@@ -188,6 +187,22 @@ fn read_start(path: &Path, limit: u64) -> std::io::Result<Zeroizing<Vec<u8>>> {
     let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(limit).unwrap_or_default()));
     File::open(path)?.take(limit).read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+/// Returns the secret in the bytes of a file; `None` if they are not text.
+#[cfg(feature = "encodings")]
+fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
+    let crate::text::Decoded { text, error } = crate::text::decode(bytes);
+    let secret = error.is_none().then(|| Zeroizing::new(content(&text).to_owned()));
+    if let std::borrow::Cow::Owned(copy) = text {
+        drop(Zeroizing::new(copy));
+    }
+    secret
+}
+
+#[cfg(not(feature = "encodings"))]
+fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
+    Some(Zeroizing::new(content(str::from_utf8(bytes).ok()?).to_owned()))
 }
 
 /// Returns the secret without the text that editors, shells and environment files add around it.
@@ -305,7 +320,7 @@ pub enum SecretErrorKind {
     /// The secret is larger than 64 KiB.
     #[error("it is larger than 64 KiB")]
     TooLarge,
-    /// The secret is not UTF-8.
+    /// The secret is not UTF-8 or, with the feature `encodings`, UTF-16 with a byte order mark.
     #[error("it is not UTF-8 text; save it as UTF-8")]
     NotText,
     /// The secret is empty.
@@ -338,10 +353,21 @@ mod tests {
         drop(secret);
         let secret = Secret::from_file(&path);
         assert_eq!(secret.reveal().expect_err("empty").kind(), SecretErrorKind::Empty);
-        std::fs::write(&path, [0xff, 0xfe]).expect("written");
+        std::fs::write(&path, b"caf\xe9").expect("written");
         assert_eq!(secret.reveal().expect_err("not text").kind(), SecretErrorKind::NotText);
         std::fs::write(&path, vec![b'x'; 65 * 1024]).expect("written");
         assert_eq!(secret.reveal().expect_err("too large").kind(), SecretErrorKind::TooLarge);
+    }
+
+    #[test]
+    #[cfg(feature = "encodings")]
+    fn decodes_a_file_exactly_or_not_at_all() {
+        for bytes in [&b"\xef\xbb\xbfa\xc3\xa9\r\n"[..], b"\xff\xfea\0\xe9\0\r\0\n\0", b"\xfe\xff\0a\0\xe9"] {
+            assert_eq!(*decode(bytes).expect("text"), "aé");
+        }
+        for bytes in [&b"a\xe9"[..], b"a\0b\0", b"\xff\xfea\0b", b"\xff\xfea\0\0\xd8"] {
+            assert!(decode(bytes).is_none(), "{bytes:?}");
+        }
     }
 
     #[test]

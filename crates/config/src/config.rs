@@ -31,10 +31,10 @@ impl Config {
     #[doc(hidden)]
     pub const MAX_BYTES: u64 = 32 << 20;
 
-    /// Reads the file at `path`, of at most 32 MiB.
+    /// Reads the file at `path`, of at most 32 MiB. It is UTF-8, or UTF-16 with a byte order mark.
     ///
     /// # Errors
-    /// If the file cannot be read, is a folder, is too large, or is not valid UTF-8 or TOML.
+    /// If the file cannot be read, is a folder, is too large, or is not valid text or TOML.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, ConfigErrors> {
         let path = path.as_ref();
         let name = path.display().to_string();
@@ -170,17 +170,5 @@ fn read(path: &Path) -> Result<String, String> {
     if bytes.len() as u64 > Config::MAX_BYTES {
         return Err(format!("the file is larger than {} MiB; is it the right file?", Config::MAX_BYTES >> 20));
     }
-    // With a byte order mark, or every other byte of the first letters is 0.
-    if matches!(*bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, _, 0, ..] | [0, _, 0, _, ..]) {
-        return Err("the file is UTF-16, not UTF-8; save it as UTF-8".to_owned());
-    }
-    if !bytes.contains(&b'\n') {
-        // Some editors end lines with a carriage return only.
-        bytes.iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
-    }
-    String::from_utf8(bytes).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        let line = error.as_bytes().iter().take(at).filter(|byte| **byte == b'\n').count() + 1;
-        format!("line {line} is not UTF-8 text; save the file as UTF-8")
-    })
+    tidegate_base::text::decode(&bytes).valid().map(Into::into).map_err(|error| error.to_string())
 }

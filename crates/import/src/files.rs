@@ -4,7 +4,9 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use crate::{MAX_SIZE, encoding};
+use tidegate_base::text;
+
+use crate::MAX_SIZE;
 
 /// The folder of the original; `None` if no files may be read.
 #[derive(Clone, Copy)]
@@ -35,5 +37,5 @@ pub(crate) fn read(path: &Path) -> Result<String, String> {
     if bytes.len() > MAX_SIZE {
         return Err("the file is larger than the limit of 1 MiB".to_owned());
     }
-    encoding::decode(&bytes).map_err(|error| error.to_string())
+    text::decode(&bytes).valid().map(Into::into).map_err(|error| error.to_string())
 }

@@ -22,7 +22,6 @@ mod blanks;
 mod convert;
 mod dates;
 mod duration;
-mod encoding;
 mod error;
 mod field;
 mod files;
@@ -80,7 +79,7 @@ impl fmt::Debug for Import {
     }
 }
 
-/// Converts the contents of an `alertmanager.yml`, in UTF-8 or UTF-16. Reads no other files.
+/// Converts the contents of an `alertmanager.yml`, in UTF-8, or in UTF-16 with a byte order mark. Reads no other files.
 ///
 /// # Errors
 /// If the file is not YAML, has an invalid value or exceeds a limit such as [`MAX_SIZE`]. Unknown keys become notes.
@@ -100,7 +99,9 @@ fn import(bytes: &[u8], files: files::Files<'_>) -> Result<Import, ImportError> 
     if bytes.len() > MAX_SIZE {
         return Err(ImportError::new(ImportErrorKind::Limit, "the file is larger than the limit of 1 MiB"));
     }
-    let text = encoding::decode(bytes)?;
+    let text = tidegate_base::text::decode(bytes).valid().map_err(|error| {
+        ImportError::at(ImportErrorKind::Syntax, error.line, "found bytes that are not text; save the file as UTF-8")
+    })?;
     let convert = |text: &str| convert::convert(&field::Field::root(&yaml::parse(text)?), files);
     convert(&text).map_err(|error| {
         // Special blanks are valid in texts, so they are reported only if they cause the error.

@@ -3,6 +3,7 @@
 use std::env;
 use std::path::PathBuf;
 
+use tidegate_base::text;
 use tidegate_store::StoreError;
 
 use crate::url::invalid;
@@ -10,7 +11,7 @@ use crate::url::invalid;
 /// Reads the file at `path`, or the default file if there is one.
 pub(crate) fn read(path: Option<&str>) -> Result<String, StoreError> {
     // A comment in another encoding must not hide the passwords.
-    let decode = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+    let decode = |bytes: Vec<u8>| text::decode(&bytes).text.into_owned();
     if let Some(path) = path {
         let unreadable = |error| invalid(&format!("has `passfile={path}`, which cannot be read: {error}"));
         return std::fs::read(path).map(decode).map_err(unreadable);
@@ -24,7 +25,7 @@ pub(crate) fn read(path: Option<&str>) -> Result<String, StoreError> {
 
 /// Returns the password of the first line that matches the host, port, database and user in `login`.
 pub(crate) fn find(text: &str, login: [&str; 4]) -> Option<String> {
-    text.trim_start_matches('\u{feff}').lines().filter(|line| !line.starts_with('#')).find_map(|line| {
+    text.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
         let mut fields = split(line).into_iter();
         let matches = login.iter().all(|value| fields.next().is_some_and(|field| field == "*" || field == *value));
         fields.next().filter(|_| matches)
@@ -57,6 +58,15 @@ mod tests {
         assert_eq!(find(text, ["::1", "1", "d", "v"]).as_deref(), Some("six"));
         assert_eq!(find(text, ["db", "2", "d", "u"]).as_deref(), Some("any"));
         assert_eq!(find(text, ["#db", "1", "d", "v"]), None);
-        assert_eq!(find("\u{feff}db:*:*:*:a", ["db", "1", "d", "u"]).as_deref(), Some("a"));
+    }
+
+    #[test]
+    fn invalid_bytes_are_an_error_only_in_the_password() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, b"\xef\xbb\xbfa:*:*:*:one\r\n# caf\xe9\r\nb:*:*:*:caf\xe9\r\n").expect("written");
+        let parse = |host| crate::url::parse(&format!("postgres://u@{host}/d?passfile={}", file.path().display()));
+        assert_eq!(parse("a").expect("valid").0[0].config.get_password(), Some(&b"one"[..]));
+        let error = parse("b").err().expect("an invalid password").to_string();
+        assert!(error.contains("not UTF-8 text; save the file as UTF-8"), "{error}");
     }
 }

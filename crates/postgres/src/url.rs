@@ -84,6 +84,9 @@ pub(crate) fn parse(url: &str) -> Result<(Vec<Server>, Files), StoreError> {
     for (index, (host, port)) in options.addresses(parts.hosts)?.into_iter().enumerate() {
         let mut server = options.server(&base, &host, port, options.ip(index));
         if let Some(password) = find_password(&passwords, &base, &host, port) {
+            if password.contains(char::REPLACEMENT_CHARACTER) {
+                return Err(invalid("uses a password file whose password is not UTF-8 text; save the file as UTF-8"));
+            }
             server.config.password(password);
         }
         servers.push(server);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde_json::Value;
+use tidegate_base::text::{Decoded, decode};
 use tidegate_event::Name;
 use tidegate_mock_kurrentdb::{Recorded, Reply};
 
@@ -101,8 +102,14 @@ impl Recording {
         if COMPRESSED.iter().any(|start| bytes.starts_with(start)) {
             return Err(invalid(format!("{} is compressed; decompress it first", path.display())));
         }
+        let Decoded { text, error } = decode(&bytes);
         // The last line may be cut off within a character.
-        Self::parse(&String::from_utf8_lossy(&bytes)).map_err(|error| invalid(format!("{}: {error}", path.display())))
+        if let Some(error) = error
+            && text.trim_end_matches('\u{fffd}').contains(['\u{fffd}', '\0'])
+        {
+            return Err(invalid(format!("{}: {error}", path.display())));
+        }
+        Self::parse(&text).map_err(|error| invalid(format!("{}: {error}", path.display())))
     }
 
     /// Parses the text of a recording. Ignores a last line that is cut off.

@@ -142,7 +142,7 @@ async fn failed_setup_changes_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn file_keeps_its_byte_order_mark_and_line_breaks() {
-    for line_break in ["\r\n", "\r"] {
+    for line_break in ["\r\n", "\n"] {
         let central = Central::new();
         let before = format!("\u{feff}{}", central.read("tidegate.toml").replace('\n', line_break));
         central.site.write("tidegate.toml", &before);
@@ -151,6 +151,18 @@ async fn file_keeps_its_byte_order_mark_and_line_breaks() {
         assert!(after.starts_with(&before) && !after.replace(line_break, "").contains('\n'), "{after:?}");
         assert_contains(&central.site.succeed(&["check"]), &[&format!("https://{}", central.port.address())]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_appended_to_a_file_in_utf_16() {
+    let central = Central::new();
+    let text = format!("\u{feff}{}", central.read("tidegate.toml"));
+    let before: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let file = central.site.write("tidegate.toml", &before);
+    let ended = central.init_at(&central.port.address().to_string());
+    assert_contains(&ended.stderr, &["it is not UTF-8; save it as UTF-8"]);
+    assert_eq!(std::fs::read(&file).expect("readable"), before);
+    assert!(!file.with_file_name("node-token").exists());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -51,6 +51,12 @@ fn test_rule_uses_the_times_of_the_samples_in_any_encoding() {
     for bytes in [utf_16(u16::to_le_bytes), utf_16(u16::to_be_bytes), windows.clone().into(), open_metrics.into()] {
         assert_eq!(test_rule("mail-queue", bytes), plain);
     }
+    let without_mark = test_rule("mail-queue", &utf_16(u16::to_le_bytes)[2..]);
+    assert_eq!(without_mark.code, Some(1));
+    assert_contains(&without_mark.stderr, &["standard input: line 1 is not UTF-8 text; save the file as UTF-8"]);
+    let latin_1 = test_rule("mail-queue", [b"# caf\xe9\n", text.as_bytes()].concat());
+    assert_eq!(latin_1.stdout, plain.stdout);
+    assert_contains(&latin_1.stderr, &["warning: standard input: line 1 is not UTF-8 text"]);
 }
 
 #[test]

@@ -7,8 +7,10 @@ mod round;
 mod rules;
 mod series;
 
+use std::fs::File;
 use std::path::Path;
 
+use tidegate::base::text;
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::{Screen, escape};
@@ -182,7 +184,7 @@ fn print(inspection: &Inspection, summary: Option<String>, screen: &Screen) -> b
 /// Returns a warning for each note on a lost destination that is still in a configuration file.
 fn import_warnings(path: &Path) -> String {
     // A pipe cannot be read a second time.
-    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
+    let text = if path.is_file() { File::open(path).and_then(text::read).unwrap_or_default() } else { String::new() };
     let warning = |note| format!("warning: {} Then remove this note from the top of the file.\n", escape(note));
     lost_destinations(&text).into_iter().map(warning).collect()
 }

@@ -1,6 +1,9 @@
 //! `tidegate explain`: shows the history of an issue, and the integrations that receive an event.
 
-use std::{fs, io};
+use std::fs::File;
+use std::io;
+
+use tidegate::base::text;
 
 use crate::args::ExplainArgs;
 use crate::context::Context;
@@ -13,7 +16,7 @@ pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, 
     let request = match (args.issue, args.event) {
         (_, Some(path)) => {
             let read =
-                if path.as_os_str() == "-" { io::read_to_string(io::stdin()) } else { fs::read_to_string(&path) };
+                if path.as_os_str() == "-" { text::read(io::stdin()) } else { File::open(&path).and_then(text::read) };
             let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
             Request::Event(read.map_err(unreadable)?)
         }

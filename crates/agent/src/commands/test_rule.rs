@@ -30,7 +30,7 @@ pub(crate) fn run(args: &TestRuleArgs, context: &Context) -> Result<String, Fail
     let sources = sources(&plan, args.source.as_deref())?;
     let file = input::name(&args.data);
     let mut data = Data::new(detector.inputs(), SystemClock::new().now());
-    data.read(&input::read(&args.data)?, &sources, args.source.is_some())?;
+    data.read(&input::read(&args.data, &context.screen)?, &sources, args.source.is_some())?;
     context.screen.print(data.warnings(&file));
 
     let name = escape(detector.kind()).into_owned();

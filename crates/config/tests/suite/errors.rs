@@ -72,8 +72,8 @@ fn reports_unreadable_files_in_one_line() {
         (folder.path().join("none.toml"), "file not found"),
         (folder.path().to_path_buf(), "it is a folder; name a file in it"),
         (write("garbage", &garbage), "line 1 is not UTF-8 text; save the file as UTF-8"),
-        (write("utf-16", b"\xff\xfe[\0[\0"), "the file is UTF-16, not UTF-8; save it as UTF-8"),
-        (write("utf-16le", b"[\0[\0"), "the file is UTF-16, not UTF-8; save it as UTF-8"),
+        (write("latin-1", b"a = 1\nb = '\xe9'"), "line 2 is not UTF-8 text; save the file as UTF-8"),
+        (write("utf-16le", b"[\0[\0"), "line 1 is not UTF-8 text; save the file as UTF-8"),
         (write("large", &vec![b'#'; 33 << 20]), "the file is larger than 32 MiB; is it the right file?"),
     ];
     for (path, why) in table {
@@ -83,6 +83,14 @@ fn reports_unreadable_files_in_one_line() {
         assert_eq!((error.kind(), error.line()), (ConfigErrorKind::Unreadable, None));
         assert_eq!(error.to_string(), format!("cannot read {}: {why}", path.display()));
     }
+}
+
+#[test]
+fn rejects_lines_that_end_with_a_carriage_return_only() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "# Alerts\r[[integration]]\rname = 'ops'\rsink = 'console'\r").expect("written");
+    let errors = Config::read(&file).expect_err("not TOML").to_string();
+    assert!(errors.contains("carriage return"), "{errors}");
 }
 
 #[test]

@@ -362,7 +362,9 @@ fn accepts_files_as_editors_save_them() {
     let file = folder.path().join("tidegate.toml");
     let text = "[[source]]\ntype = \"KurrentDB\"\ncluster = \"a\"\nnodes = \"https://b\"\n\n\
                 [[integration]]\nname = \"ops\"\nsink = \"Console\"\n";
-    for text in [text.replace('\n', "\r\n"), text.replace('\n', "\r"), format!("\u{feff}{text}")] {
+    let marked = format!("\u{feff}{text}");
+    let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for text in [text.replace('\n', "\r\n").into_bytes(), marked.into_bytes(), utf16] {
         std::fs::write(&file, &text).expect("written");
         let plan = Config::read(&file).expect("valid TOML").build(&registry());
         assert_eq!(plan.unwrap_or_else(|errors| panic!("{errors}")).integrations().len(), 1, "{text:?}");

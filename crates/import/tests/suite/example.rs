@@ -9,11 +9,14 @@ const TOML: &str = include_str!("../example/tidegate.toml");
 
 #[test]
 fn converts_the_example_in_each_encoding() {
-    for text in [YAML.to_owned(), format!("\u{FEFF}{}", YAML.replace('\n', "\r\n"))] {
-        let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<_>>();
-        for bytes in [text.as_bytes(), &utf16(u16::to_le_bytes), &utf16(u16::to_be_bytes)] {
-            assert_eq!(from_alertmanager(bytes).unwrap().toml(), TOML);
-        }
+    let windows = format!("\u{FEFF}{}", YAML.replace('\n', "\r\n"));
+    let utf16 = |unit: fn(u16) -> [u8; 2]| windows.encode_utf16().flat_map(unit).collect::<Vec<_>>();
+    for bytes in [YAML.as_bytes(), windows.as_bytes(), &utf16(u16::to_le_bytes), &utf16(u16::to_be_bytes)] {
+        assert_eq!(from_alertmanager(bytes).unwrap().toml(), TOML);
+    }
+    for without_mark in [&utf16(u16::to_le_bytes)[2..], &utf16(u16::to_be_bytes)[2..]] {
+        let error = from_alertmanager(without_mark).unwrap_err().to_string();
+        assert_eq!(error, "line 1: found bytes that are not text; save the file as UTF-8");
     }
 }
 

@@ -114,6 +114,19 @@ fn accepts_files_of_windows_and_a_last_line_that_is_cut_off() {
 }
 
 #[test]
+fn invalid_bytes_are_an_error_unless_the_file_is_cut_off() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let read = |end: &[u8]| {
+        let start = b"{\"at\":0,\"node\":\"a\",\"status\":503}\n{\"at\":1,\"event\":\"caf";
+        std::fs::write(&file, [start, end].concat()).expect("written");
+        Recording::read(&file)
+    };
+    assert_eq!(read(b"\xc3").expect("only cut off").nodes().len(), 1);
+    let error = read(b"\xe9\"}\n").expect_err("not text").to_string();
+    assert!(error.ends_with("line 2 is not UTF-8 text; save the file as UTF-8"), "{error}");
+}
+
+#[test]
 fn counters_are_not_repeated_before_and_after_the_recording() {
     use crate::story::Play as _;
 

@@ -5,7 +5,7 @@ use std::io::{self, BufRead as _, BufReader, IsTerminal, Read as _};
 use std::path::Path;
 
 use serde_json::json;
-use tidegate::base::Secret;
+use tidegate::base::{Secret, text};
 use tidegate::config::{Config, ConfigErrors, Plan, Registry};
 use tidegate::sources::kurrentdb::KurrentDb;
 
@@ -148,10 +148,11 @@ fn password_from(path: &Path) -> Result<Secret, Failure> {
             path.display()
         ))
     };
-    let mut line = String::new();
-    let read = File::open(path).and_then(|pipe| BufReader::new(pipe.take(LONGEST_PASSWORD)).read_line(&mut line));
+    let mut line = Vec::new();
+    let read =
+        File::open(path).and_then(|pipe| BufReader::new(pipe.take(LONGEST_PASSWORD)).read_until(b'\n', &mut line));
     read.map_err(|error| unusable(&chain(&error)))?;
-    match line.trim_start_matches('\u{feff}').trim() {
+    match text::decode(&line).valid().map_err(|error| unusable(&error.to_string()))?.trim() {
         "" => Err(unusable("it is empty")),
         password => Ok(Secret::literal(password)),
     }

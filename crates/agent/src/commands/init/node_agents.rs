@@ -8,9 +8,10 @@ mod owner;
 mod secrets;
 
 use std::fmt::Write as _;
-use std::fs;
+use std::fs::File;
 use std::path::Path;
 
+use tidegate::base::text;
 use tidegate::config::{Config, ConfiguredSource, Plan, Registry};
 use tidegate::detect::internal::shell_word;
 use tidegate::event::{Name, Presence};
@@ -227,8 +228,7 @@ nodes = [{}]
 
 /// Builds the file with `addition`, before an agent with `--watch-config` can see it.
 fn build_with(file: &Path, addition: &str, registry: &Registry) -> Result<Plan, Failure> {
-    let text = fs::read_to_string(file).map_err(|error| Failure::failed(&error))?;
-    let text = text.replace(changes::line_break(&text), "\n") + addition;
+    let text = File::open(file).and_then(text::read).map_err(|error| Failure::failed(&error))? + addition;
     Config::parse(&file.display().to_string(), text)
         .and_then(|config| config.build_degraded(registry))
         .map_err(Failure::Config)

@@ -4,7 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use tidegate::sinks::console::escape;
+use tidegate::base::text::{Decoded, decode};
+use tidegate::sinks::console::{Screen, escape};
 
 use crate::failure::Failure;
 
@@ -16,8 +17,10 @@ pub(super) fn name(path: &Path) -> String {
     if path == "-" { "standard input".to_owned() } else { escape(&path.display().to_string()).into_owned() }
 }
 
-/// Returns the text without a byte order mark, and with a final line feed.
-pub(super) fn read(path: &Path) -> Result<String, Failure> {
+/// Returns the text without byte order marks, and with a final line feed.
+///
+/// Invalid bytes only cause a warning, because the agent accepts them in a log too.
+pub(super) fn read(path: &Path, screen: &Screen) -> Result<String, Failure> {
     let name = name(path);
     let failed = |error: io::Error| Failure::Usage(format!("cannot read {name}: {error}"));
     let input: Box<dyn Read> =
@@ -30,20 +33,14 @@ pub(super) fn read(path: &Path) -> Result<String, Failure> {
     if bytes.starts_with(&[0x1f, 0x8b]) {
         return Err(Failure::Usage(format!("{name} is compressed; unpack it, or pipe it through zcat and use -")));
     }
-    let mut text = decode(&bytes).replace('\u{feff}', "");
+    let Decoded { text, error } = decode(&bytes);
+    if let Some(error) = error {
+        screen.print(format!("warning: {name}: {error}\n"));
+    }
+    // Joined files have a mark each.
+    let mut text = text.replace('\u{feff}', "");
     if !text.ends_with('\n') {
         text.push('\n');
     }
     Ok(text)
-}
-
-/// Decodes UTF-8, or the UTF-16 that PowerShell writes.
-fn decode(bytes: &[u8]) -> String {
-    let unit: fn([u8; 2]) -> u16 = match bytes {
-        [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8_lossy(bytes).into_owned(),
-    };
-    let units = bytes.as_chunks().0.iter().copied().map(unit);
-    char::decode_utf16(units).map(|letter| letter.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
 }

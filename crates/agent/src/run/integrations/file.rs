@@ -1,10 +1,11 @@
 //! The file `integrations.toml`. It names files with secrets, so root uses it only with the rights of its owner.
 
 use std::fs::{File, Metadata};
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::path::Path;
 
 use tidegate::base::author::Author;
+use tidegate::base::text;
 use tidegate::store::disk::Directory;
 
 use crate::state_files::{self, INTEGRATIONS};
@@ -23,10 +24,8 @@ impl IntegrationsFile {
     pub(crate) fn read(dir: &Path) -> Result<Self, String> {
         let path = dir.join(INTEGRATIONS);
         let read = || {
-            let (mut file, owner) = open(dir)?;
-            let mut text = String::new();
-            file.read_to_string(&mut text)?;
-            Ok::<_, io::Error>(Self { text, owner })
+            let (file, owner) = open(dir)?;
+            Ok::<_, io::Error>(Self { text: text::read(file)?, owner })
         };
         match read() {
             // Also if this user cannot open the state directory, but checks the configuration.

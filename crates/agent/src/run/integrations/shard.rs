@@ -108,6 +108,8 @@ impl Integrations {
 
     /// Replaces the file, unless `text` would make the configuration invalid. Returns whether it has changed.
     fn copy(&self, dir: &Path, text: &str) -> Result<bool, String> {
+        // The shared text can have a byte order mark, but the text of the file never has one.
+        let text = text.trim_start_matches('\u{feff}');
         let (path, file) = (dir.join(super::FILE), IntegrationsFile::read(dir));
         if file.as_ref().is_ok_and(|present| present.text == text) {
             return Ok(false);
@@ -124,5 +126,20 @@ impl Integrations {
             Some(name) => Err(format!("the API has created an integration {name} too; rename the one in the file")),
             None => file.replace(dir, text).map(|()| true).map_err(|error| super::write_error(dir, &error)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate::config::Registry;
+
+    use super::*;
+
+    #[test]
+    fn a_shared_text_with_a_byte_order_mark_is_copied_once() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let integrations = Integrations::new(Some(dir.path()), Arc::new(Registry::standard()));
+        let copy = || integrations.copy(dir.path(), "\u{feff}[[integration]]\nname = 'a'\nsink = 'console'\n");
+        assert_eq!([copy(), copy()], [Ok(true), Ok(false)]);
     }
 }

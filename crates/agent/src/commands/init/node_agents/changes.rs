@@ -52,10 +52,12 @@ impl Changes {
         })
     }
 
-    /// Appends lines to a file, which keeps its owner, its mode and its kind of line break.
+    /// Appends lines to a UTF-8 file, which keeps its owner, its mode and its kind of line break.
     pub(super) fn append(&mut self, path: &Path, lines: &str) -> Result<(), Failure> {
         writing(path, || {
-            let lines = lines.replace('\n', line_break(&fs::read_to_string(path)?));
+            let text = String::from_utf8(fs::read(path)?)
+                .map_err(|_| io::Error::other("it is not UTF-8; save it as UTF-8 and repeat the command"))?;
+            let lines = lines.replace('\n', if text.contains("\r\n") { "\r\n" } else { "\n" });
             let mut file = File::options().append(true).open(path)?;
             self.0.push(Change::Appended { file: file.try_clone()?, former_length: file.metadata()?.len() });
             file.write_all(lines.as_bytes())
@@ -86,11 +88,6 @@ impl Drop for Changes {
             }
         }
     }
-}
-
-/// Returns the line break that a text uses.
-pub(super) fn line_break(text: &str) -> &'static str {
-    ["\r\n", "\n", "\r"].into_iter().find(|end| text.contains(end)).unwrap_or("\n")
 }
 
 fn writing(path: &Path, change: impl FnOnce() -> io::Result<()>) -> Result<(), Failure> {
