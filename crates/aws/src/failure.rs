@@ -7,11 +7,12 @@ use aws_smithy_types::error::metadata::ProvideErrorMetadata;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{figure, text};
+use tidegate_http::internal::parse_date;
 use tidegate_sink::SinkErrorKind::{self, Misconfigured, Unauthorized, Unconfirmed, Unreachable};
 use tidegate_sink::{Reason, SinkError};
 
 use crate::credentials::StaticKeys;
-use crate::transport::{date, http_date};
+use crate::transport::date;
 use crate::{Meaning, Operation, no_response};
 
 /// The longest error message kept, in UTF-16 units.
@@ -255,7 +256,7 @@ fn retry_after(response: &HttpResponse, now: DateTime<Utc>) -> Option<Duration> 
         let wait = Duration::try_from_secs_f64(seconds);
         return if seconds >= 0.0 { Some(wait.unwrap_or(max).min(max)) } else { None };
     }
-    let wait = http_date(value)? - date(response).unwrap_or(now);
+    let wait = parse_date(value)? - date(response).unwrap_or(now);
     Some(wait.to_std().unwrap_or_default().min(max))
 }
 

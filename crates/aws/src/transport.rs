@@ -13,8 +13,9 @@ use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::byte_stream::ByteStream;
-use chrono::{DateTime, NaiveDateTime, TimeDelta, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::author::Tenancy;
+use tidegate_http::internal::parse_date;
 use tidegate_http::{
     CutBody, HttpTransport, OptionalBody, Transport as _, TransportError, TransportErrorKind, TransportReason,
 };
@@ -145,11 +146,7 @@ impl Skew {
 
 /// Returns the time of the `date` header.
 pub(crate) fn date(response: &HttpResponse) -> Option<DateTime<Utc>> {
-    http_date(response.headers().get("date")?.trim())
-}
-
-pub(crate) fn http_date(text: &str) -> Option<DateTime<Utc>> {
-    NaiveDateTime::parse_from_str(text, "%a, %d %b %Y %H:%M:%S GMT").ok().map(|date| date.and_utc())
+    parse_date(response.headers().get("date")?.trim())
 }
 
 /// Wraps an HTTP client: records the service's clock, limits the size of responses, and removes the session token from

@@ -182,6 +182,7 @@ pub mod internal {
     pub use crate::client::polls::OwnDelay;
     pub use crate::client::resolver::{DnsError, Resolver};
     pub use crate::client::streaming::{connect_http2, send_streaming};
+    pub use crate::response::parse_date;
     pub use crate::time_limit::{Elapsed, TimeLimit, time_limited};
     pub use crate::tls::hints::CertificateHints;
 }

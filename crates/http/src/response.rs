@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use chrono::{DateTime, NaiveDateTime, Utc};
+use chrono::{DateTime, Utc};
 use http::header::{DATE, RETRY_AFTER};
 use http::{HeaderMap, HeaderName, Response};
 
@@ -51,11 +51,8 @@ fn seconds(value: &str) -> Option<u64> {
 }
 
 /// Parses `Sun, 06 Nov 1994 08:49:37 GMT` and the two obsolete formats that RFC 9110 requires a recipient to accept.
-fn parse_date(value: &str) -> Option<DateTime<Utc>> {
-    ["%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %e %H:%M:%S %Y"]
-        .iter()
-        .find_map(|format| NaiveDateTime::parse_from_str(value, format).ok())
-        .map(|date| date.and_utc())
+pub fn parse_date(value: &str) -> Option<DateTime<Utc>> {
+    httpdate::parse_http_date(value).ok().map(Into::into)
 }
 
 /// Returns the beginning of the body for an error or dead letter: one line of at most 500 characters, with `secrets`

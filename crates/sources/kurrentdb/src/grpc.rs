@@ -18,7 +18,7 @@ use http::header::{AUTHORIZATION, CONTENT_TYPE, DATE, TE};
 use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
 use tidegate_base::error::describe;
 use tidegate_event::Name;
-use tidegate_http::internal::{TimeLimit, connect_http2};
+use tidegate_http::internal::{TimeLimit, connect_http2, parse_date};
 use tokio::task::JoinSet;
 
 pub(crate) use self::framing::Frames;
@@ -131,7 +131,7 @@ impl Connection {
         } else if head.status != StatusCode::OK {
             return Err(ReadError::node(format!("the response has the status {}", head.status)));
         }
-        let date = DateTime::parse_from_rfc2822(text(&head.headers, DATE.as_str())).ok().map(|date| date.to_utc());
+        let date = parse_date(text(&head.headers, DATE.as_str()));
         Ok(Call {
             connection: self,
             body: (!has_ended).then_some(body),
