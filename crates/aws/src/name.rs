@@ -1,16 +1,9 @@
-use std::fmt::Write as _;
-
 /// Shortens a name to `limit` bytes by replacing its end with `mark` and the SHA-256 of the whole name, so that
 /// different names stay different.
 pub fn shorten(name: &str, limit: usize, mark: &str) -> String {
     let digest = hmac_sha256::Hash::hash(name.as_bytes());
     let end = name.floor_char_boundary(limit.saturating_sub(mark.len() + 2 * digest.len()));
-    let mut short = format!("{}{mark}", &name[..end]);
-    for byte in digest {
-        // Writing to a String cannot fail.
-        let _ = write!(short, "{byte:02x}");
-    }
-    short
+    format!("{}{mark}{}", &name[..end], hex::encode(digest))
 }
 
 #[cfg(test)]

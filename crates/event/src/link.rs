@@ -1,10 +1,24 @@
-use std::fmt::Write as _;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::IssueEvent;
 use crate::address::Address;
 
 /// The longest address in bytes. Two of them must fit into the footer of a Slack message.
 const LONGEST: usize = 1_000;
+
+/// The ASCII characters that could end a link in the markup of a message.
+const ENCODED: &AsciiSet = &CONTROLS
+    .add(b' ')
+    .add(b'"')
+    .add(b'\'')
+    .add(b'`')
+    .add(b'<')
+    .add(b'>')
+    .add(b'|')
+    .add(b'\\')
+    .add(b'^')
+    .add(b'{')
+    .add(b'}');
 
 const DETAILS: &str = "Details";
 
@@ -25,15 +39,7 @@ impl Link {
     pub(crate) fn new(title: &'static str, address: &str) -> Option<Self> {
         let Address { scheme, rest } = Address::split(address.trim())?;
         let scheme = ["http", "https"].into_iter().find(|known| known.eq_ignore_ascii_case(scheme))?;
-        let mut url = format!("{scheme}://");
-        for byte in rest.bytes() {
-            if byte.is_ascii_graphic() && !br#""'`<>|\^{}"#.contains(&byte) {
-                url.push(char::from(byte));
-            } else {
-                // Writing to a String cannot fail.
-                let _ = write!(url, "%{byte:02X}");
-            }
-        }
+        let url = format!("{scheme}://{}", utf8_percent_encode(rest, ENCODED));
         (!rest.is_empty() && url.len() <= LONGEST).then_some(Self { title, url })
     }
 }

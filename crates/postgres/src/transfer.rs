@@ -287,8 +287,7 @@ fn summary(records: &Records, repeated: bool) -> Transfer {
         hash.update(value);
         bytes += key.len() + value.len();
     }
-    let digits: Vec<_> = hash.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-    Transfer { records: records.count(), bytes, checksum: digits.concat(), repeated, restored: false }
+    Transfer { records: records.count(), bytes, checksum: hex::encode(hash.finish()), repeated, restored: false }
 }
 
 fn invalid(context: String) -> StoreError {

@@ -1,7 +1,6 @@
 //! The names of log streams.
 
-use std::fmt::Write as _;
-
+use percent_encoding::percent_encode_byte;
 use tidegate_event::Resource;
 
 /// The longest name of a log stream, in bytes. *API Reference*, `CreateLogStream`.
@@ -40,10 +39,7 @@ fn part(name: &mut String, text: Option<&str>, is_node: bool) {
 }
 
 fn escape(name: &mut String, letter: char) {
-    for byte in letter.encode_utf8(&mut [0; 4]).bytes() {
-        // Writing to a String cannot fail.
-        let _ = write!(name, "%{byte:02X}");
-    }
+    name.extend(letter.encode_utf8(&mut [0; 4]).bytes().map(percent_encode_byte));
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Conversion of texts to valid names and values: printable ASCII, not blank, and not too long.
 
 use std::borrow::Cow;
-use std::fmt::Write as _;
 
+use percent_encoding::percent_encode_byte;
 use tidegate_aws::shorten;
 
 /// The longest name of a metric, a dimension or a namespace.
@@ -33,8 +33,7 @@ pub(crate) fn valid(text: &str, max: usize) -> Cow<'_, str> {
     let mut encoded = String::with_capacity(text.len() + 16);
     for (index, byte) in bytes.iter().enumerate() {
         if is_invalid((index, byte)) {
-            // Writing to a String cannot fail.
-            let _ = write!(encoded, "%{byte:02X}");
+            encoded.push_str(percent_encode_byte(*byte));
         } else {
             encoded.push(char::from(*byte));
         }

@@ -1,7 +1,5 @@
 //! The session cookie of a browser: an expiry date, signed with the token. A new token ends all sessions.
 
-use std::fmt::Write as _;
-
 use axum::http::HeaderMap;
 use axum::http::header::COOKIE;
 use chrono::{DateTime, Utc};
@@ -51,12 +49,7 @@ fn sign(token: &str, expires: i64) -> String {
 }
 
 pub(crate) fn digest(token: &str, text: &str) -> String {
-    let digest = hmac_sha256::HMAC::mac(text, token);
-    digest.iter().fold(String::new(), |mut hex, byte| {
-        // Writing to a String cannot fail.
-        let _ = write!(hex, "{byte:02x}");
-        hex
-    })
+    hex::encode(hmac_sha256::HMAC::mac(text, token))
 }
 
 #[cfg(test)]

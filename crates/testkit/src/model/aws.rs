@@ -91,7 +91,7 @@ pub(super) fn check_signature(
         let message = format!("Credential should be scoped to correct service: '{service}'.");
         return fail("SignatureDoesNotMatch", message);
     }
-    let canonical = hex(&canonical_hash(request, &authorization));
+    let canonical = hex::encode(canonical_hash(request, &authorization));
     let text = format!("AWS4-HMAC-SHA256\n{date}\n{}\n{canonical}", authorization.scope);
     if sign(&text, secret, [day, region, service]) != authorization.signature {
         let message = "The request signature we calculated does not match the signature you provided.";
@@ -104,7 +104,7 @@ pub(super) fn check_signature(
 fn sign(text: &str, secret: &str, [day, region, service]: [&str; 3]) -> String {
     let key = HMAC::mac(day, format!("AWS4{secret}"));
     let key = [region, service, "aws4_request"].iter().fold(key, |key, part| HMAC::mac(part, key));
-    hex(&HMAC::mac(text, key))
+    hex::encode(HMAC::mac(text, key))
 }
 
 fn canonical_hash(request: &Request<Bytes>, authorization: &Authorization<'_>) -> [u8; 32] {
@@ -121,13 +121,6 @@ fn canonical_hash(request: &Request<Bytes>, authorization: &Authorization<'_>) -
         // Writing to a String cannot fail.
         let _ = writeln!(text, "{name}:{value}");
     }
-    let _ = write!(text, "\n{}\n{}", authorization.headers, hex(&Hash::hash(request.body())));
+    let _ = write!(text, "\n{}\n{}", authorization.headers, hex::encode(Hash::hash(request.body())));
     Hash::hash(text.as_bytes())
-}
-
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        let _ = write!(out, "{byte:02x}");
-        out
-    })
 }

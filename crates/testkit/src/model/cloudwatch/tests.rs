@@ -7,7 +7,6 @@ use hmac_sha256::{HMAC, Hash};
 
 use super::*;
 use crate::ManualClock;
-use crate::model::aws::hex;
 use crate::sample::at;
 
 const KEY: (&str, &str) = ("AKIDEXAMPLE", "wJalrXUtnFEMI");
@@ -26,14 +25,14 @@ fn request(at: DateTime<Utc>, operation: &str, mut body: Vec<u8>, key: (&str, &s
     }
     let date = at.format("%Y%m%dT%H%M%SZ").to_string();
     let (day, path) = (&date[..8], format!("{OPERATIONS}{operation}"));
-    let hash = hex(&Hash::hash(&body));
+    let hash = hex::encode(Hash::hash(&body));
     let canonical = format!("POST\n{path}\n\nhost:a.example\nx-amz-date:{date}\n\nhost;x-amz-date\n{hash}");
     let scope = format!("{day}/eu-west-1/monitoring/aws4_request");
-    let text = format!("AWS4-HMAC-SHA256\n{date}\n{scope}\n{}", hex(&Hash::hash(canonical.as_bytes())));
+    let text = format!("AWS4-HMAC-SHA256\n{date}\n{scope}\n{}", hex::encode(Hash::hash(canonical.as_bytes())));
     // Computed here, not by the code under test.
     let signing_key = HMAC::mac(day, format!("AWS4{}", key.1));
     let signing_key = HMAC::mac("aws4_request", HMAC::mac("monitoring", HMAC::mac("eu-west-1", signing_key)));
-    let signature = hex(&HMAC::mac(text, signing_key));
+    let signature = hex::encode(HMAC::mac(text, signing_key));
     let authorization =
         format!("AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders=host;x-amz-date, Signature={signature}", key.0);
     let mut request = Request::post(path)

@@ -49,7 +49,7 @@ fn new_token() -> Result<String, Failure> {
     let random =
         generate(&SystemRandom::new()).map_err(|_| Failure::Failed("the system has no random numbers".into()))?;
     let bytes: [u8; 32] = random.expose();
-    Ok(bytes.map(|byte| format!("{byte:02x}")).concat() + "\n")
+    Ok(hex::encode(bytes) + "\n")
 }
 
 /// Returns a self-signed certificate and its key. It is valid until the year 4096, because nothing would renew it.
