@@ -2,30 +2,23 @@ use std::fmt;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
+use uuid::Uuid;
 
 use super::{State, Version};
 
 /// A UUID. All zeros mean none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(crate) struct Guid([u8; 16]);
+pub(crate) struct Guid(Uuid);
 
 impl Guid {
     pub(crate) fn new(random: &mut Random) -> Self {
-        let mut bytes = random.bytes::<16>();
-        // The version and variant of random UUIDs.
-        bytes[6] = bytes[6] & 0x0f | 0x40;
-        bytes[8] = bytes[8] & 0x3f | 0x80;
-        Self(bytes)
+        Self(uuid::Builder::from_random_bytes(random.bytes()).into_uuid())
     }
 }
 
 impl fmt::Display for Guid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, byte) in self.0.iter().enumerate() {
-            let dash = if matches!(index, 4 | 6 | 8 | 10) { "-" } else { "" };
-            write!(f, "{dash}{byte:02x}")?;
-        }
-        Ok(())
+        self.0.fmt(f)
     }
 }
 
@@ -38,7 +31,7 @@ pub(crate) struct Epoch {
 }
 
 impl Epoch {
-    pub(crate) const NONE: Self = Self { position: -1, number: -1, id: Guid([0; 16]) };
+    pub(crate) const NONE: Self = Self { position: -1, number: -1, id: Guid(Uuid::nil()) };
 }
 
 /// A member in the view of a node.

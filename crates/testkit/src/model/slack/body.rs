@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::Request;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::model::http::header;
 
@@ -10,7 +10,7 @@ use crate::model::http::header;
 const JSON_FIELDS: [&str; 7] =
     ["attachments", "blocks", "include_all_metadata", "limit", "metadata", "unfurl_links", "unfurl_media"];
 
-/// Returns the arguments for `method`, or Slack's error code for an invalid content type or form.
+/// Returns the arguments for `method`, or Slack's error code for an invalid content type.
 pub(super) fn read(method: &str, request: &Request<Bytes>) -> Result<Value, &'static str> {
     let content_type = header(request, "content-type").to_ascii_lowercase();
     let (content_type, parameters) = content_type.split_once(';').unwrap_or((&content_type, ""));
@@ -25,7 +25,7 @@ pub(super) fn read(method: &str, request: &Request<Bytes>) -> Result<Value, &'st
             Err("invalid_charset")
         }
         "application/json" if method.starts_with("chat.") => Ok(json()),
-        "application/x-www-form-urlencoded" => form(request.body()).ok_or("invalid_form_data"),
+        "application/x-www-form-urlencoded" => Ok(form(request.body())),
         _ => Err("invalid_post_type"),
     }
 }
@@ -35,32 +35,10 @@ pub(super) fn lacks_charset(request: &Request<Bytes>) -> bool {
     header(request, "content-type") == "application/json"
 }
 
-fn form(body: &[u8]) -> Option<Value> {
-    let mut fields = Map::new();
-    for field in body.split(|&byte| byte == b'&').filter(|field| !field.is_empty()) {
-        let equals = field.iter().position(|&byte| byte == b'=')?;
-        let (name, value) = (percent_decode(&field[..equals])?, percent_decode(&field[equals + 1..])?);
-        let value = match serde_json::from_str(&value) {
-            Ok(value) if JSON_FIELDS.contains(&&*name) => value,
-            _ => Value::String(value),
-        };
-        fields.insert(name, value);
-    }
-    Some(Value::Object(fields))
-}
-
-fn percent_decode(text: &[u8]) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.iter();
-    while let Some(&byte) = rest.next() {
-        bytes.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let mut digit = || char::from(*rest.next()?).to_digit(16);
-                u8::try_from(digit()? * 16 + digit()?).ok()?
-            }
-            byte => byte,
-        });
-    }
-    String::from_utf8(bytes).ok()
+fn form(body: &[u8]) -> Value {
+    let fields = form_urlencoded::parse(body).map(|(name, text)| match serde_json::from_str(&text) {
+        Ok(value) if JSON_FIELDS.contains(&&*name) => (name, value),
+        _ => (name, Value::from(text)),
+    });
+    fields.collect()
 }

@@ -106,8 +106,6 @@ fn checks_the_content_type_of_each_method() {
         ("/chat.postMessage", "text/xml", "<a/>", "invalid_post_type"),
         ("/chat.postMessage", "", "{}", "missing_post_type"),
         ("/chat.postMessage", "application/json; charset=latin1", "{}", "invalid_charset"),
-        ("/chat.postMessage", FORM, "text", "invalid_form_data"),
-        ("/chat.postMessage", FORM, "text=%4", "invalid_form_data"),
     ] {
         let before = slack.complaints().len();
         assert_eq!(send(&slack, path, content_type, body).1["error"], code, "{path} {content_type} {body}");
