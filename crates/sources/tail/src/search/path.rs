@@ -3,7 +3,7 @@ use std::fs::Metadata;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use super::glob;
+use super::glob::{self, Glob};
 use super::series::{self, FileOrder};
 use crate::Series;
 
@@ -29,7 +29,7 @@ pub(crate) struct SearchPath {
 #[derive(Debug, Clone)]
 enum Part {
     Literal(OsString),
-    Pattern(String),
+    Pattern(Glob),
     /// `**`: any number of folders.
     Folders,
 }
@@ -73,7 +73,7 @@ impl SearchPath {
             let text = component.as_os_str().to_string_lossy();
             match component {
                 Component::Normal(_) if text == "**" => parts.push(Part::Folders),
-                Component::Normal(_) if glob::is_pattern(&text) => parts.push(Part::Pattern(text.into_owned())),
+                Component::Normal(_) if glob::is_pattern(&text) => parts.push(Part::Pattern(Glob::new(&text))),
                 _ if parts.is_empty() => base.push(component),
                 _ => parts.push(Part::Literal(component.as_os_str().to_owned())),
             }
@@ -101,7 +101,7 @@ impl SearchPath {
             [] => self.add_match(path, result),
             [Part::Literal(name), rest @ ..] => self.match_parts(&path.join(name), rest, depth, result),
             [Part::Pattern(pattern), rest @ ..] => {
-                for Child { path, .. } in children(path, result, |child| glob::matches(pattern, &child.name)) {
+                for Child { path, .. } in children(path, result, |child| pattern.matches(&child.name)) {
                     self.match_parts(&path, rest, depth, result);
                 }
             }
