@@ -1,6 +1,7 @@
 //! Renders Markdown as plain text.
 
 use pulldown_cmark::{Event, Tag, TagEnd};
+use textwrap::{Options, WordSplitter};
 
 use crate::{RECOVERY, markdown};
 
@@ -102,18 +103,11 @@ impl Writer {
     /// Writes the current text in lines of at most `WIDTH` characters.
     fn wrap(&mut self) {
         let width = WIDTH.saturating_sub(self.markers.concat().len());
-        let mut line = String::new();
-        for word in std::mem::take(&mut self.text).split_whitespace() {
-            if line.chars().count() + 1 + word.chars().count() > width && !line.is_empty() {
-                self.line(&std::mem::take(&mut line));
-            }
-            if !line.is_empty() {
-                line.push(' ');
-            }
-            line.push_str(word);
-        }
-        if !line.is_empty() {
-            self.line(&line);
+        // Commands and URLs stay whole.
+        let options = Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+        let text = std::mem::take(&mut self.text).split_whitespace().collect::<Vec<_>>().join(" ");
+        for line in textwrap::fill(&text, options).lines() {
+            self.line(line);
         }
     }
 

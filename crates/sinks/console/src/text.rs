@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use anstyle::Style;
 use chrono::{DateTime, Utc};
+use textwrap::{Options, WordSplitter};
 use tidegate_event::{
     Acknowledgement, Event, IssueEvent, LogLevel, LogRecord, Notice, Notification, Origin, Reading, Resource, Sample,
     Severity, figure,
@@ -178,20 +179,9 @@ impl Text {
             return;
         };
         let width = columns.saturating_sub(FIELD).max(MIN_WIDTH);
-        let mut used = 0;
-        for word in text.split(' ') {
-            let length = word.chars().count();
-            if used > 0 && used + 1 + length > width {
-                let _ = write!(out, "\n{:FIELD$}", "");
-                used = 0;
-            } else if used > 0 {
-                out.push(' ');
-                used += 1;
-            }
-            out.push_str(word);
-            used += length;
-        }
-        out.push('\n');
+        // Commands and URLs stay whole.
+        let options = Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+        let _ = writeln!(out, "{}", textwrap::wrap(&text, options).join(&format!("\n{:FIELD$}", "")));
     }
 }
 
