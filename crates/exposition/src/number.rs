@@ -1,46 +1,8 @@
 //! Parses numbers and timestamps.
 
-/// 10⁰ to 10²², the powers of ten that an `f64` represents exactly.
-const POWERS: [f64; 23] = [
-    1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20,
-    1e21, 1e22,
-];
-
-/// The number of digits that always fit in a `u64`.
-const DIGITS: usize = 19;
-
 /// Parses a value. NaN and infinities may be in any case.
 pub(crate) fn value(text: &str) -> Option<f64> {
-    short_decimal(text.as_bytes()).or_else(|| text.parse().ok())
-}
-
-/// Parses short decimals without an exponent, which is faster than the standard library. If an `f64` represents the
-/// digits and the power of ten exactly, their quotient is rounded only once and is therefore correct.
-fn short_decimal(text: &[u8]) -> Option<f64> {
-    let (is_negative, digits) = match text {
-        [b'-', digits @ ..] => (true, digits),
-        digits => (false, digits),
-    };
-    if digits.is_empty() || digits.len() > DIGITS {
-        return None;
-    }
-    let (mut mantissa, mut decimals, mut has_point) = (0_u64, 0_usize, false);
-    for byte in digits {
-        let digit = byte.wrapping_sub(b'0');
-        if digit <= 9 {
-            mantissa = mantissa * 10 + u64::from(digit);
-            decimals += usize::from(has_point);
-        } else if *byte == b'.' && !has_point && digits.len() > 1 {
-            has_point = true;
-        } else {
-            return None;
-        }
-    }
-    if mantissa > 1 << f64::MANTISSA_DIGITS {
-        return None;
-    }
-    let value = mantissa as f64 / POWERS.get(decimals)?;
-    Some(if is_negative { -value } else { value })
+    text.parse().ok()
 }
 
 /// Parses a timestamp of the text format, in milliseconds since 1970.
@@ -103,16 +65,6 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(4096) })]
-
-        #[test]
-        fn decimals_equal_those_of_the_standard_library(text in "[-+]?[0-9]{0,21}(\\.[0-9]{0,21})?([eE][-+]?[0-9]{1,3})?") {
-            prop_assert_eq!(bits(&text), text.parse::<f64>().ok().map(f64::to_bits), "{}", text);
-        }
-
-        #[test]
-        fn short_decimals_equal_those_of_the_standard_library(text in "-?[0-9]{1,16}(\\.[0-9]{0,7})?") {
-            prop_assert_eq!(bits(&text), text.parse::<f64>().ok().map(f64::to_bits), "{}", text);
-        }
 
         #[test]
         fn formatted_numbers_parse_to_the_same_value(number in prop::num::f64::ANY) {
