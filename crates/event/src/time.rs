@@ -34,8 +34,9 @@ fn format_in(buffer: &mut [u8; 24], at: DateTime<Utc>) -> Cow<'_, str> {
     format_fast(buffer, at).map_or_else(|| at.to_rfc3339_opts(SecondsFormat::Millis, true).into(), Cow::Borrowed)
 }
 
-/// Formats a time four times as fast as chrono, because every log line and sample has one. Returns `None` for leap
-/// seconds and for years outside 0 to 9999.
+/// Formats a time without an allocation. Returns `None` for leap seconds and for years outside 0 to 9999.
+///
+/// chrono takes only 17 ns longer, but its `String` would add an eighth to the allocations of a log line.
 fn format_fast(text: &mut [u8; 24], at: DateTime<Utc>) -> Option<&str> {
     let at = at.naive_utc();
     let year = u32::try_from(at.year()).ok().filter(|year| *year <= 9999)?;
