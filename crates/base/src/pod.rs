@@ -2,8 +2,12 @@
 
 /// Returns the pod as `NAMESPACE/POD`, or as `POD` if the namespace is unknown; `None` outside of Kubernetes.
 pub fn own() -> Option<String> {
-    let host_name = || std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     from_variables(|name| std::env::var(name).ok(), host_name)
+}
+
+/// Returns the host name of the machine or pod; `None` on other systems than Linux.
+pub fn host_name() -> Option<String> {
+    Some(std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?.trim().to_owned())
 }
 
 /// The Helm chart sets `POD` and `TIDEGATE_NAMESPACE`. Without it, the host name of a pod is usually its name.

@@ -77,7 +77,7 @@ impl StateDir {
         let created = dir.join(Self::BULK).metadata().and_then(|metadata| metadata.created()).ok();
         let age = created.and_then(|created| created.duration_since(std::time::UNIX_EPOCH).ok());
         let identity = age.map(|age| age.as_micros().to_string()).unwrap_or_default();
-        let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().map(|name| name.trim().to_owned());
+        let machine = tidegate_base::pod::host_name();
         let location = StoreLocation { machine, directory: Some(std::path::absolute(&dir).unwrap_or(dir)) };
         Ok(Self { journal, bulk, state, records, identity, location })
     }

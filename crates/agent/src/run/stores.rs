@@ -116,8 +116,18 @@ impl Stores {
 
 /// Returns a name for the agent with this folder. Pods in two clusters can differ only in the time of its creation.
 fn unique_name(dir: &Path) -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    // The ids of open incidents in a pager depend on each byte, including the line break.
+    let host = tidegate::base::pod::host_name().map(|name| name + "\n").unwrap_or_default();
     let path = dir.canonicalize().or_else(|_| std::path::absolute(dir)).unwrap_or_default();
     let created = dir.metadata().and_then(|metadata| metadata.created()).ok();
     format!("{host} {} {created:?}", path.display())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    #[test]
+    fn unique_name_never_changes() {
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").expect("a host name");
+        assert_eq!(super::unique_name("/no/such".as_ref()), format!("{host} /no/such None"));
+    }
 }
