@@ -21,9 +21,14 @@ impl Visitor {
     }
 }
 
-/// Returns whether the visitor has the read-only token.
+/// Returns whether the visitor has the read-only token, or there is no visitor.
 pub(crate) fn is_read_only() -> bool {
-    VISITOR.try_with(|visitor| visitor.role == Role::Reader).unwrap_or_default()
+    VISITOR.try_with(|visitor| visitor.role == Role::Reader).unwrap_or(true)
+}
+
+/// Returns whether the request has a visitor. Public pages, such as the guide, have none.
+pub(crate) fn exists() -> bool {
+    VISITOR.try_with(|_| ()).is_ok()
 }
 
 /// Returns the authenticated name of the visitor.
@@ -34,4 +39,12 @@ pub(crate) fn name() -> Option<String> {
 /// Returns the author of a change: the authenticated name, or else the one that the request has `given`.
 pub(crate) fn author(given: &str) -> String {
     name().unwrap_or_else(|| given.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_request_without_a_visitor_is_read_only() {
+        assert!(super::is_read_only());
+    }
 }

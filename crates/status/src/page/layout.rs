@@ -17,6 +17,8 @@ pub(super) struct Layout {
     pub(super) root: String,
     /// The path of the list of issues.
     pub(super) home: String,
+    /// Whether the page has checked the access of its visitor.
+    pub(super) has_visitor: bool,
     /// Whether the visitor may change anything.
     pub(super) can_change: bool,
     /// The authenticated name of the visitor. Without it, forms have a field for the name.
@@ -46,6 +48,7 @@ impl Layout {
             has_session: monitor.has_token(),
             root: visit::root(),
             home: visit::link("/"),
+            has_visitor: visitor::exists(),
             can_change: !visitor::is_read_only(),
             user: visitor::name(),
             hidden: [

@@ -92,6 +92,8 @@ async fn pages_offer_changes_only_to_operators() {
     }
     let page = send(&site, "GET /integrations", &operator).await.body;
     assert!(!page.contains("Read-only") && page.contains("/integrations/ops/test"), "{page}");
+    let guide = send(&site, "GET /guide", &operator).await.body;
+    assert!(guide.contains("<nav") && !guide.contains(">Read-only<"), "{guide}");
     let issues: Value = serde_json::from_str(&send(&site, "GET /api/v1/issues", BEARER).await.body).expect("JSON");
     assert_eq!(issues["total"], 1);
     assert_eq!(send(&site, "POST /logout", &reader).await.head.matches("max-age=0").count(), 2);
