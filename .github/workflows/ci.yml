@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          # The API check needs the released commits.
+          # The API check needs the commit of the last release.
           fetch-depth: 0
       # A fixed version, because new lints of clippy would fail the run.
       - run: rustup default 1.95 && rustup component add clippy rustfmt
