@@ -1,4 +1,4 @@
-//! Commands, configuration files and state folders of earlier versions, tried with today's `tidegate`.
+//! The commands of the last release and the stored data of all releases, tried with today's `tidegate`.
 //!
 //! It is a test of `tidegate-agent`, which builds the program. To write a state folder for a new format, see `write_state`.
 #![cfg(target_os = "linux")]
@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep};
 
 mod configurations;
 mod health;
+mod help;
 mod upgrade;
 
 const TIME_LIMIT: Duration = Duration::from_mins(1);
@@ -41,172 +42,6 @@ fn tidegate() -> Command {
 
 fn text(output: &Output) -> String {
     String::from_utf8_lossy(&[&*output.stdout, &*output.stderr].concat()).into_owned()
-}
-
-/// With `--help` at the end, the program parses all arguments and then stops.
-#[test]
-fn accepts_every_command_and_flag() {
-    let commands = std::fs::read_to_string(folder("commands.txt")).expect("readable");
-    assert!(commands.lines().count() > 20, "{commands}");
-    for line in commands.lines() {
-        let output = tidegate().args(line.split(' ')).arg("--help").output().expect("started");
-        assert!(output.status.success(), "tidegate {line}\n{}", text(&output));
-    }
-}
-
-/// The secrets that the configuration files expect in files and environment variables.
-const SECRET_FILES: [(&str, &str); 11] = [
-    ("aws-secret", "0123456789/0123456789+0123456789"),
-    ("heartbeat-url", "https://ping.example/1"),
-    ("intake-token", "s3cret"),
-    ("jsm-key", "eb243592-faa2-4ba2-a551-1afdf565c889"),
-    ("logs-key", "0123456789/0123456789+0123456789"),
-    ("opsgenie-key", "eb243592-faa2-4ba2-a551-1afdf565c889"),
-    ("pagerduty-key", "0123456789abcdef0123456789abcdef"),
-    ("slack-token", "xoxb-1"),
-    ("slack-webhook", "https://hooks.slack.com/services/T0/B0/x"),
-    ("status-token", "s3cret"),
-    ("webhook-secret", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
-];
-const VARIABLES: [(&str, &str); 8] = [
-    ("AWS_ACCESS_KEY_ID", "AKIA0123456789ABCDEF"),
-    ("KURRENTDB_PASSWORD", "changeit"),
-    ("LOGS_KEY_ID", "AKIA0123456789ABCDEF"),
-    ("OPSGENIE_KEY", "eb243592-faa2-4ba2-a551-1afdf565c889"),
-    ("PAGERDUTY_KEY", "0123456789abcdef0123456789abcdef"),
-    ("SLACK_TOKEN", "xoxb-1"),
-    ("TIDEGATE_INTAKE", "s3cret"),
-    ("WEBHOOK_SECRET", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
-];
-
-#[test]
-fn accepts_every_configuration_file() {
-    let scratch = TempDir::new().expect("created");
-    for (name, secret) in SECRET_FILES {
-        std::fs::write(scratch.path().join(name), secret).expect("written");
-    }
-    let mut count = 0;
-    let entries = ["configurations", "configurations/455b484"].map(|name| folder(name).read_dir().expect("readable"));
-    let paths = entries.into_iter().flatten().map(|entry| entry.expect("readable").path());
-    for source in paths.filter(|path| path.is_file()) {
-        let file = scratch.path().join(source.file_name().expect("a file"));
-        std::fs::copy(&source, &file).expect("copied");
-        let output = tidegate().args(["check", "--config"]).arg(&file).envs(VARIABLES).output().expect("started");
-        assert!(output.status.success(), "{}\n{}", source.display(), text(&output));
-        count += 1;
-    }
-    assert!(count >= 72, "{count} files");
-}
-
-/// The secrets that the samples expect since commit 232e2cba.
-const SECRET_FILES_232E2CBA: [(&str, &str); 13] = [
-    ("agents-token", "s3cret-of-the-agents"),
-    ("discord-url", "https://discord.com/api/webhooks/1/token"),
-    ("email-client-secret", "s3cret"),
-    ("email-password", "s3cret"),
-    ("gcp-logging-key.json", r#"{"client_email":"a","private_key":"key","token_uri":"https://oauth2.example"}"#),
-    ("google-chat-url", "https://chat.googleapis.com/v1/spaces/1/messages?key=key&token=token"),
-    ("grafana-token", "s3cret"),
-    ("ntfy-token", "tk_s3cret"),
-    ("postgres-url", "postgres://tidegate:s3cret@db1.example/tidegate"),
-    ("read-token", "read-only"),
-    ("slack-app-token", "xapp-1-A0-s3cret"),
-    ("teams-url", "https://teams.example/workflows/1/triggers/manual/paths/invoke?sig=signature"),
-    ("telegram-token", "123456789:AAEabcdefghijklmnopqrstuvwxyz012345"),
-];
-const VARIABLES_232E2CBA: [(&str, &str); 5] = [
-    ("MATTERMOST_URL", "https://mattermost.example/hooks/1"),
-    ("ONCALL_TOKEN", "s3cret"),
-    ("PUSHOVER_TOKEN", "s3cret"),
-    ("PUSHOVER_USER", "s3cret"),
-    ("TIDEGATE_NODE_TOKEN", "s3cret-of-the-nodes"),
-];
-
-#[test]
-fn accepts_the_configuration_files_of_232e2cba() {
-    assert_eq!(check_samples("232e2cba", &[], &[]), 44);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_85464003() {
-    let secrets = [
-        ("anna-token", "s3cret-of-the-user-anna"),
-        ("ben-token", "s3cret-of-the-user-ben"),
-        ("kurrentdb-password", "changeit"),
-        ("node-token", "s3cret-of-the-nodes"),
-    ];
-    assert_eq!(check_samples("85464003", &secrets, &VARIABLES), 39);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_e0c869f2() {
-    let secrets = [("kurrentdb-password", "changeit"), ("node-token", "s3cret-of-the-nodes")];
-    assert_eq!(check_samples("e0c869f2", &secrets, &[]), 14);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_367728cf() {
-    let secrets = [("kurrentdb-password", "changeit"), ("node-token", "s3cret-of-the-nodes")];
-    assert_eq!(check_samples("367728cf", &secrets, &VARIABLES), 15);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_0702b26b() {
-    let variables =
-        [("KURRENTDB_PASSWORD", "changeit"), ("READ_MODEL_DB", "postgres://tidegate:s3cret@db1.example/orders")];
-    assert_eq!(check_samples("0702b26b", &[("kurrentdb-password", "changeit")], &variables), 16);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_85abf3e0() {
-    let variables =
-        [("KURRENTDB_PASSWORD", "changeit"), ("READ_MODEL_DB", "postgres://tidegate:s3cret@db1.example/orders")];
-    assert_eq!(check_samples("85abf3e0", &[("node-token", "s3cret-of-the-nodes")], &variables), 16);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_2f3901ca() {
-    let secrets = [
-        ("aws-key-id", "AKIA0123456789ABCDEF"),
-        ("aws-secret", "0123456789/0123456789+0123456789"),
-        ("kurrentdb-password", "changeit"),
-        ("pushover-token", "s3cret"),
-        ("pushover-user", "s3cret"),
-        ("read-model-url", "postgres://tidegate:s3cret@db1.example/orders"),
-    ];
-    assert_eq!(check_samples("2f3901ca", &secrets, &[]), 9);
-}
-
-#[test]
-fn accepts_the_configuration_files_of_4b2bde96() {
-    assert_eq!(check_samples("4b2bde96", &[], &[]), 2);
-}
-
-/// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
-fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
-    let scratch = TempDir::new().expect("created");
-    let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("written");
-    for (name, secret) in SECRET_FILES.iter().chain(&SECRET_FILES_232E2CBA).chain(secrets) {
-        write(name, secret);
-    }
-    let tls = rcgen::generate_simple_self_signed(["agent1".to_owned()]).expect("a certificate");
-    for (certificate, key) in
-        [("agent1.crt", "agent1.key"), ("central.crt", "central.key"), ("fullchain.pem", "privkey.pem")]
-    {
-        write(certificate, &tls.cert.pem());
-        write(key, &tls.signing_key.serialize_pem());
-    }
-    let mut count = 0;
-    for entry in folder("configurations").join(commit).read_dir().expect("readable") {
-        let source = entry.expect("readable").path();
-        let file = scratch.path().join("tidegate.toml");
-        std::fs::copy(&source, &file).expect("copied");
-        let variables = VARIABLES_232E2CBA.iter().chain(variables).copied();
-        let output = tidegate().arg("check").arg(&file).envs(variables).output().expect("started");
-        assert!(output.status.success(), "{}\n{}", source.display(), text(&output));
-        count += 1;
-    }
-    count
 }
 
 /// A mock of PagerDuty that refuses events of `node-d`, and all events while it is down.

@@ -1,4 +1,4 @@
-//! `tidegate check` accepts the files that `init` of each release wrote.
+//! `tidegate check` accepts the files that `init` of each release wrote, and the samples in the manual of the last release.
 
 use std::path::{Path, PathBuf};
 
@@ -53,6 +53,24 @@ fn accepts_the_files_that_init_wrote() {
     assert!(files.len() >= 14, "{files:#?}");
     for file in files {
         check(&site, &file, &std::fs::read_to_string(&file).expect("readable"));
+    }
+}
+
+#[test]
+fn accepts_the_samples_of_the_manual() {
+    let site = with_secrets();
+    let files = entries(&folder("manual"));
+    assert!(files.len() >= 50, "{files:#?}");
+    for file in files {
+        let mut sample = std::fs::read_to_string(&file).expect("readable");
+        if sample.starts_with("[[source.consumer]]") {
+            sample
+                .insert_str(0, "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = ['https://node1:2113']\n");
+        }
+        if !sample.contains("[[integration]]") {
+            sample.push_str("\n[[integration]]\nname = 'console'\nsink = 'console'\n");
+        }
+        check(&site, &file, &sample);
     }
 }
 

@@ -1,4 +1,4 @@
-//! `tidegate health --json` keeps the fields, the keywords and the exit codes of earlier releases.
+//! `tidegate health --json` keeps the fields, the keywords and the exit codes of the last release.
 
 use std::time::Duration;
 
@@ -38,20 +38,15 @@ async fn node_may_not_stop() {
     compare("may-not-stop", |cluster| cluster.kill(3), Some(2)).await;
 }
 
-/// Compares the output with that of each release. With `TIDEGATE_WRITE_HEALTH=RELEASE`, saves it first.
+/// Compares the output with the saved one. With `TIDEGATE_WRITE_HEALTH=1`, saves it first.
 async fn compare(case: &str, fault: fn(&Cluster), node_to_stop: Option<usize>) {
     let found = health(fault, node_to_stop).await;
-    let file = format!("{case}.json");
-    if let Some(release) = std::env::var_os("TIDEGATE_WRITE_HEALTH") {
-        let directory = folder("health").join(release);
-        std::fs::create_dir_all(&directory).expect("created");
-        std::fs::write(directory.join(&file), format!("{found:#}\n")).expect("written");
+    let path = folder("health").join(format!("{case}.json"));
+    if std::env::var_os("TIDEGATE_WRITE_HEALTH").is_some() {
+        std::fs::write(&path, format!("{found:#}\n")).expect("written");
     }
-    for release in folder("health").read_dir().expect("readable") {
-        let path = release.expect("readable").path().join(&file);
-        let saved: Value = std::fs::read_to_string(&path).expect("readable").parse().expect("JSON");
-        assert_eq!(lost("", &saved, Some(&found)), [""; 0], "compared with {}: {found:#}", path.display());
-    }
+    let saved: Value = std::fs::read_to_string(&path).expect("readable").parse().expect("JSON");
+    assert_eq!(lost("", &saved, Some(&found)), [""; 0], "compared with {}: {found:#}", path.display());
 }
 
 async fn health(fault: fn(&Cluster), node_to_stop: Option<usize>) -> Value {

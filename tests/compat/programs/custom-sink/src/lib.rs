@@ -1,73 +1,95 @@
-//! A sink of one's own: a card on the team's status board for each issue, by the board's HTTP API.
+//! A custom sink: shows each issue as a card on a team's status board, through the board's HTTP API.
+#![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-use bytes::Bytes;
-use chrono::{DateTime, Utc};
-use http::{Method, Response};
+mod registry;
+
 use serde::Deserialize;
-use tidegate::base::SecretError;
-use tidegate::config::{Registry, SecretConfig};
-use tidegate::event::{Event, EventKind};
-use tidegate::http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, failure, judge};
-use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use serde_json::json;
+use tidegate_http::{Call, HttpTransport, Method, Transport, judge, reveal};
+use tidegate_sink::base::setting::{SettingError, SettingErrorKind};
+use tidegate_sink::base::{Clock, Secret, SystemClock};
+use tidegate_sink::event::{Event, EventKind, text};
+use tidegate_sink::{
+    Delivery, Outcome, Probe, Profile, Reason, Registration, Setup, Sink, SinkError, SinkErrorKind, async_trait,
+};
 
-/// The keys of a `sink = "board"` in the configuration.
-#[derive(Deserialize)]
-struct BoardKeys {
+pub use self::registry::{register, registry};
+
+/// The settings of an integration with `sink = "board"`.
+#[derive(Debug, Deserialize)]
+pub struct BoardConfig {
     url: String,
-    token: SecretConfig,
+    token: Secret,
 }
 
-/// The board's protocol. `PUT /cards` makes the card of a key or changes it: nothing need be looked up or kept.
 struct Board {
     profile: Profile,
-    keys: BoardKeys,
+    config: BoardConfig,
+    transport: HttpTransport,
 }
 
-impl Dialect for Board {
+impl Board {
+    /// Creates the card of an episode, or replaces it. A repeated request does no harm.
+    async fn put_card(&self, delivery: &Delivery) -> Result<Outcome, SinkError> {
+        let Event::Issue(issue) = &*delivery.event else {
+            return Ok(Outcome::Rejected(Reason::new("the board shows issues only")));
+        };
+        let card = json!({
+            "key": issue.episode,
+            "open": !issue.is_closed(),
+            "text": text::cut(&issue.cause, 2_000),
+        });
+        self.send(Call::new(Method::PUT, &self.config.url, "/cards").with_json(&card)).await
+    }
+
+    /// Reads the token for each request, so that a rotated token takes effect.
+    async fn send(&self, call: Call) -> Result<Outcome, SinkError> {
+        let token = reveal(&self.config.token, "the board's `token`")?;
+        let response = self.transport.send(call.with_bearer(&token).build()?).await?;
+        Ok(judge("the board", &response, &[&token], SystemClock::new().now()).unwrap_or(Outcome::Accepted(None)))
+    }
+}
+
+#[async_trait]
+impl Sink for Board {
     fn profile(&self) -> &Profile {
         &self.profile
     }
 
-    fn step(&self, delivery: &Delivery, answers: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-        let token = self.keys.token.get().reveal().map_err(unreadable)?;
-        if let Some(answer) = answers.first() {
-            return Ok(Step::Done(judge("the board", answer, &[&token], now).unwrap_or(Outcome::Accepted(None))));
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let mut outcomes = Vec::new();
+        for delivery in batch {
+            outcomes.push(self.put_card(delivery).await.unwrap_or_else(Outcome::Failed));
         }
-        let (key, open, text) = match &*delivery.event {
-            Event::Issue(issue) => (issue.episode.to_string(), !issue.is_closed(), &issue.cause),
-            Event::Notification(notification) => (notification.id.clone(), false, &notification.message),
-            _ => return Ok(Step::Done(Outcome::Rejected(Reason::new("the board takes no logs and no metrics")))),
-        };
-        let text = &text[..text.floor_char_boundary(2_000)]; // the most that the board takes
-        let card = serde_json::json!({ "key": key, "open": open, "text": text });
-        let call = Call::new(Method::PUT, &self.keys.url, "/cards").with_bearer(&token).with_json(&card);
-        Ok(Step::send(call.build()?))
+        Ok(outcomes)
     }
 
-    fn probe(&self, answers: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
-        let token = self.keys.token.get().reveal().map_err(unreadable)?;
-        match answers.first() {
-            None => Ok(ProbeStep::send(Call::get(&self.keys.url, "/me").with_bearer(&token).build()?)),
-            Some(me) if me.status().is_success() => {
-                Ok(ProbeStep::Done(Probe::new().with_proven("The token is right.")))
-            }
-            Some(other) => Err(failure(SinkErrorKind::Misconfigured, "the board", other, &[&token], now)),
+    /// Checks the address and the token without changing the board.
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        match self.send(Call::get(&self.config.url, "/me")).await? {
+            Outcome::Accepted(_) => Ok(Probe::new().with_proven("the token is valid")),
+            Outcome::Failed(error) => Err(error),
+            _ => Err(SinkError::new(SinkErrorKind::Misconfigured, "the board rejects `GET /me`; check `url`")),
         }
     }
 }
 
-fn unreadable(error: SecretError) -> SinkError {
-    SinkError::new(SinkErrorKind::Unauthorized, "the board's token cannot be read").with_source(error)
+/// Returns `sink = "board"` for `Registry::with_registration`.
+pub fn registration() -> Registration<BoardConfig> {
+    let setup = Setup::new("url = {destination}\ntoken = {secret}")
+        .with_destination("URL of the board, such as https://board.example/api")
+        .with_secret("Token of the board", "token", "sample");
+    // The board notifies nobody, and must show every issue.
+    Registration::new("board", build).without_storm_limit().with_setup(setup)
 }
 
-/// All kinds that tidegate knows, and `board`.
-pub fn registry() -> Registry {
-    Registry::standard().with_sink("board", |section| {
-        let keys: BoardKeys = section.parse()?;
-        let transport = HttpTransport::new().map_err(|error| section.refuse(error))?;
-        transport.check(&keys.url).map_err(|error| section.refuse_at("url", error))?;
-        let profile = Profile::new(format!("board {}", keys.url)).with_concurrency(4).with_deduplication();
-        let profile = profile.with_kinds([EventKind::Issue, EventKind::Notification].into());
-        Ok(HttpSink::new(Board { profile, keys }, transport))
-    })
+fn build(config: BoardConfig) -> Result<impl Sink, SettingError> {
+    let invalid = |key, message| SettingError::new(SettingErrorKind::Invalid, key, message);
+    let transport = HttpTransport::new().map_err(|error| invalid("sink", error.to_string()))?;
+    transport.check(&config.url).map_err(|error| invalid("url", error.to_string()))?;
+    let profile = Profile::new(format!("board {}", config.url))
+        .with_kinds([EventKind::Issue].into())
+        .with_concurrency(4)
+        .with_deduplication();
+    Ok(Board { profile, config, transport })
 }

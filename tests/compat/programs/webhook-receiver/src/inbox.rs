@@ -1,78 +1,76 @@
-//! What is new in a message: most are sent once, and any may come again.
+//! Removal of duplicates. tidegate repeats a message if it received no response to it.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use serde_json::Value;
 
-/// So many ids are known. tidegate tries a log line for a day, and an issue until it is taken.
-const MOST: usize = 100_000;
+/// The number of IDs to remember.
+const MAX_IDS: usize = 100_000;
 
-/// Knows what came before. It forgets with the process: a receiver that must not takes the ids into its database, in the
-/// transaction that does the work.
+/// Formats each event once. The IDs are kept in memory; to keep them over a restart, store them in a database, in the
+/// transaction that processes the message.
 #[derive(Debug, Default)]
 pub struct Inbox {
-    known: HashSet<String>,
-    in_order: VecDeque<String>,
-    /// The last event of each episode.
-    episodes: HashMap<String, u64>,
+    ids: HashSet<String>,
+    /// The same IDs, oldest first.
+    order: VecDeque<String>,
+    /// The highest sequence number of each episode.
+    sequences: HashMap<String, u64>,
 }
 
 impl Inbox {
-    /// What is new in the `message` with `id`, a line each.
-    pub fn take(&mut self, id: &str, message: &Value) -> Vec<String> {
+    /// Returns a line for each new event in a message.
+    pub fn receive(&mut self, id: &str, message: &Value) -> Vec<String> {
         if !self.is_new(id) {
             return Vec::new();
         }
         let data = &message["data"];
-        match message["type"].as_str().unwrap_or_default() {
-            "issue.opened" | "issue.updated" if self.is_news(data) => vec![issue("open", data)],
-            "issue.closed" if self.is_news(data) => vec![issue("closed", data)],
-            "issue.opened" | "issue.updated" | "issue.closed" => Vec::new(),
+        match text(&message["type"]) {
+            "issue.opened" | "issue.updated" | "issue.closed" if !self.is_latest(data) => Vec::new(),
+            "issue.opened" | "issue.updated" => vec![issue("open", data)],
+            "issue.closed" => vec![issue("closed", data)],
             "notification.created" | "notification.updated" => vec![format!("note    {}", text(&data["message"]))],
-            // The same lines may come in batches that are cut otherwise.
-            "log.batch" => {
-                self.new_items(&data["logs"]).map(|line| format!("log     {}", text(&line["message"]))).collect()
-            }
-            "metric.batch" => self
-                .new_items(&data["metrics"])
-                .map(|sample| format!("metric  {} = {}", text(&sample["name"]), sample["value"]))
-                .collect(),
-            // A later tidegate may say more, which is no reason to refuse it.
-            other => vec![format!("?       {other}")],
+            "log.batch" => self.new_items(&data["logs"], |log| format!("log     {}", text(&log["message"]))),
+            "metric.batch" => self.new_items(&data["metrics"], |metric| {
+                format!("metric  {} = {}", text(&metric["name"]), metric["value"])
+            }),
+            // Later versions of tidegate may add types.
+            other => vec![format!("unknown {other}")],
         }
     }
 
     fn is_new(&mut self, id: &str) -> bool {
-        if !self.known.insert(id.to_owned()) {
+        if !self.ids.insert(id.to_owned()) {
             return false;
         }
-        self.in_order.push_back(id.to_owned());
-        if self.in_order.len() > MOST
-            && let Some(oldest) = self.in_order.pop_front()
+        self.order.push_back(id.to_owned());
+        if self.order.len() > MAX_IDS
+            && let Some(oldest) = self.order.pop_front()
         {
-            self.known.remove(&oldest);
+            self.ids.remove(&oldest);
         }
         true
     }
 
-    /// Whether no later event of the episode was there before.
-    fn is_news(&mut self, issue: &Value) -> bool {
-        let (episode, sequence) = (text(&issue["episode"]), issue["sequence"].as_u64().unwrap_or_default());
-        let last = self.episodes.entry(episode.to_owned()).or_default();
-        let news = sequence > *last;
-        *last = sequence.max(*last);
-        news
+    /// Returns whether an issue event is later than all others of its episode. They can arrive out of order.
+    fn is_latest(&mut self, issue: &Value) -> bool {
+        let sequence = issue["sequence"].as_u64().unwrap_or_default();
+        let highest = self.sequences.entry(text(&issue["episode"]).to_owned()).or_default();
+        // A reminder repeats the last event.
+        let is_latest = sequence > *highest || (sequence == *highest && issue["notice"].is_string());
+        *highest = sequence.max(*highest);
+        is_latest
     }
 
-    fn new_items<'a>(&mut self, items: &'a Value) -> std::vec::IntoIter<&'a Value> {
+    /// Formats the new items of a batch. A repeated batch can have other items than the first one.
+    fn new_items(&mut self, items: &Value, format: impl Fn(&Value) -> String) -> Vec<String> {
         let items = items.as_array().into_iter().flatten();
-        let new: Vec<&Value> = items.filter(|item| self.is_new(text(&item["id"]))).collect();
-        new.into_iter()
+        items.filter(|item| self.is_new(text(&item["id"]))).map(format).collect()
     }
 }
 
-fn issue(state: &str, data: &Value) -> String {
-    format!("{state:7} {} {}: {}", text(&data["severity"]), text(&data["id"]), text(&data["summary"]))
+fn issue(state: &str, issue: &Value) -> String {
+    format!("{state:7} {} {}: {}", text(&issue["severity"]), text(&issue["id"]), text(&issue["summary"]))
 }
 
 fn text(value: &Value) -> &str {

@@ -1,10 +1,12 @@
-//! A receiver of tidegate's webhooks, as one may be written in any language: it verifies each signature, drops what it has
-//! had, and says in a line what is new. It knows nothing of tidegate but what `docs/guide/webhook.md` tells.
+//! A receiver for tidegate webhooks: verifies each signature, removes duplicates and prints new events.
+//!
+//! It uses no tidegate crate, so it can be ported to any language. `docs/sinks/webhook.md` describes the messages.
 //!
 //! ```sh
 //! export WEBHOOK_SECRET="whsec_$(head -c 32 /dev/urandom | base64)"
 //! cargo run -p tidegate-example-webhook-receiver        # listens on http://127.0.0.1:8080/hook
 //! ```
+#![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod inbox;
 mod signature;
@@ -21,40 +23,39 @@ use axum::routing::post;
 pub use self::inbox::Inbox;
 pub use self::signature::{Refusal, Verifier};
 
-/// What the server works with.
 #[derive(Clone)]
 struct Receiver {
     verifier: Arc<Verifier>,
     inbox: Arc<Mutex<Inbox>>,
-    say: Arc<dyn Fn(String) + Send + Sync>,
+    print: Arc<dyn Fn(String) + Send + Sync>,
 }
 
-/// A server of `/hook`, which takes what `verifier` knows and has `say` tell what is new in it, a line each.
-pub fn app(verifier: Verifier, say: impl Fn(String) + Send + Sync + 'static) -> Router {
-    let receiver = Receiver { verifier: Arc::new(verifier), inbox: Arc::default(), say: Arc::new(say) };
-    // A body may have 2 MiB: axum answers a larger one with 413, and tidegate then sends the batch in halves.
+/// Returns a server for `POST /hook`. It calls `print` with a line for each new event.
+pub fn app(verifier: Verifier, print: impl Fn(String) + Send + Sync + 'static) -> Router {
+    let receiver = Receiver { verifier: Arc::new(verifier), inbox: Arc::default(), print: Arc::new(print) };
+    // axum responds with 413 to a body over 2 MiB, and tidegate then splits the batch.
     Router::new().route("/hook", post(hook)).with_state(receiver)
 }
 
-/// Answers 204 once it has done its work: before that, tidegate would not send again what got lost here.
+/// Responds after the message is processed: tidegate repeats a message only if there was no 2xx response.
 async fn hook(State(receiver): State<Receiver>, headers: HeaderMap, body: Bytes) -> StatusCode {
-    // Over the bytes as they came: read and written anew, they would be others.
+    // The signature covers the original bytes of the body, not the parsed JSON.
     let id = match receiver.verifier.verify(&headers, &body, now()) {
         Ok(id) => id,
-        Err(Refusal::Malformed(_)) => return StatusCode::BAD_REQUEST,
-        Err(Refusal::Unknown | Refusal::OutOfTime) => return StatusCode::UNAUTHORIZED,
+        Err(Refusal::Header(_)) => return StatusCode::BAD_REQUEST,
+        Err(Refusal::Signature | Refusal::Timestamp) => return StatusCode::UNAUTHORIZED,
     };
     let Ok(message) = serde_json::from_slice(&body) else { return StatusCode::BAD_REQUEST };
-    let news = receiver.inbox.lock().unwrap_or_else(PoisonError::into_inner).take(id, &message);
-    for line in news {
-        (receiver.say)(line);
+    let lines = receiver.inbox.lock().unwrap_or_else(PoisonError::into_inner).receive(id, &message);
+    for line in lines {
+        (receiver.print)(line);
     }
     StatusCode::NO_CONTENT
 }
 
-/// Seconds since 1970.
-#[expect(clippy::disallowed_methods, reason = "a program of its own, with the clock of its machine")]
+/// Returns the seconds since 1970.
+#[expect(clippy::disallowed_methods, reason = "a program without tidegate's Clock")]
 fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(elapsed.as_secs()).unwrap_or(i64::MAX)
 }

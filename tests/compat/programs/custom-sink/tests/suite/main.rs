@@ -1,0 +1,3 @@
+mod board;
+mod configuration;
+mod conformance;
