@@ -41,20 +41,16 @@ impl LogText {
     fn check(&mut self, record: &LogRecord) -> Option<Condition> {
         if record.message.contains(&self.config.text) {
             self.open.insert(record.resource.clone(), Some(record.at));
-            return Some(Condition::Met(IssueDetails {
-                severity: Severity::Error,
-                summary: format!("\"{}\" in the log of {}", self.config.text, record.resource),
-                cause: text::line(&record.message, 300),
-                remedy: self.config.remedy.as_str().into(),
-                evidence: Vec::new(),
-            }));
+            let summary = format!("\"{}\" in the log of {}", self.config.text, record.resource);
+            let details = IssueDetails::new(Severity::Error, summary).with_cause(text::line(&record.message, 300));
+            return Some(Condition::Met(details.with_remedy(self.config.remedy.as_str())));
         }
         let quiet_since = *self.open.get_mut(&record.resource)?.get_or_insert(record.at);
         let quiet = record.at - quiet_since;
         if quiet.to_std().is_ok_and(|quiet| quiet >= self.config.quiet.get()) {
             self.open.remove(&record.resource);
             let cause = format!("The log has continued without \"{}\" for {}.", self.config.text, figure::span(quiet));
-            return Some(Condition::Cleared { cause, evidence: Vec::new() });
+            return Some(Condition::cleared(cause));
         }
         None
     }
@@ -70,7 +66,7 @@ impl Detector for LogText {
             Signal::Event(Event::Log(record)) => {
                 if let Some(condition) = self.check(record) {
                     let key = IssueKey::new(self.kind.as_str(), record.resource.clone());
-                    findings.push(Finding { key, condition, at: record.at });
+                    findings.push(Finding::new(key, condition, record.at));
                 }
             }
             // An issue that was open before a restart. Its quiet period starts again.
@@ -86,7 +82,7 @@ impl Detector for LogText {
             Signal::Retired { resource, .. } | Signal::Restored { resource } => {
                 self.open.retain(|open, _| !resource.covers(open));
             }
-            Signal::Event(_) | Signal::Views(_) => {}
+            _ => {}
         }
     }
 
