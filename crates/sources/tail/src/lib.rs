@@ -44,6 +44,7 @@
 //!   link, these files are next to its target. A file that is removed is read to its end.
 //! - **Overwritten lines are read** within the last 64 KiB before the position, if the start of the file is the same. A
 //!   torn rest of a former line can arrive too. This needs the source to run at that time, and to follow at most 256 logs.
+//!   After a restart in between, or if more was overwritten, the source reads the whole file again once those 64 KiB change.
 //! - **Lines are in order**: the files of a series are read one after the other, each to its end. A busy series delays
 //!   no other.
 //! - **Lines are read within a second**: the source checks the files every 250 ms, or every 500 ms after ten idle

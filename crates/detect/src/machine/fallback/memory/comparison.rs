@@ -3,6 +3,9 @@
 //! On ZFS, only the server counts the cache as used. If its figure replaced the host source's, each pause of the node agent
 //! would page. A figure that is too high, but not above the node's threshold, still counts: it does not page, and shows when
 //! the memory fills.
+//!
+//! After a start, the verdict needs both figures for about 30 s. Until then, or if the cache grows while the node agent is down,
+//! the server's figure can open a false issue.
 
 use crate::machine::{ServerMemory, Usage};
 
