@@ -21,6 +21,7 @@ use crate::{ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, I
 ///   names, they must advertise new addresses, and have a log that began empty and is at least as long.
 ///
 /// The amount is a lower bound, because the source misses commits between two gossip rounds and while it is stopped.
+/// The source can miss the whole loss after two elections between two rounds, or if several nodes advertise one address.
 ///
 /// **Inputs**: [gossip rounds](tidegate_event::ClusterViews) with the [state](tidegate_event::ClusterState) that the
 /// KurrentDB source sends.

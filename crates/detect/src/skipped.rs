@@ -33,6 +33,9 @@ const MIN_BEHIND: u32 = 4;
 /// - **Closes** when a person closes it. A further skip of the group replaces the issue with a new one.
 /// - **Missing data**: if the source has missed details before the reload, nothing opens.
 ///
+/// **Limits**: it misses the skip of a backlog that is less than a minute old. It also misses some skips in groups with a fast
+/// consumer, replayed messages, no deliveries or a truncated checkpoint.
+///
 /// **Inputs**: the subscription details, which only the KurrentDB source sends.
 #[derive(Debug)]
 pub struct SubscriptionSkipped {

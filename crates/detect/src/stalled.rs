@@ -59,6 +59,14 @@ const MAX_CONSUMERS: usize = fleet::MAX_PARTS;
 ///
 /// The issue belongs to the cluster, because only the leader measures.
 ///
+/// **Limits** of `subscription-stalled`: it can open for a working consumer that handles a backlog at about one message a second,
+/// and parks 8 to 30 % of the messages itself. It can miss:
+/// - one message that is retried for ever while the others finish;
+/// - a consumer that parks each message after retries, or on a stream with `$maxCount`, which opens `subscription-parked`;
+/// - a handler that throws only after 15 s, with a high `minCheckPointCount`;
+/// - a failing handler, if the source cannot read the details of the group;
+/// - a filtered group on `$all` that falls behind.
+///
 /// **Inputs**: the leader's `kurrentdb.projection_*` or `kurrentdb.persistent_sub_*` metrics, which [`Detector::inputs`]
 /// lists, with the label `projection`, or `event_stream_id` and `group_name`. For subscriptions, optionally log lines and
 /// the details from the KurrentDB source.
