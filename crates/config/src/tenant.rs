@@ -59,7 +59,7 @@ impl Registry {
     /// - the keys `name`, `tenant_scope`, `text` and `test_every`, and the sinks `console` and `tidegate`;
     /// - for AWS, `profile`, and a missing `region`, `access_key_id` or `secret_access_key`;
     /// - a Google key with another token service than Google's;
-    /// - regular expressions that together need more than 1 MiB, or would take long to compile.
+    /// - regular expressions that together need more than 1 MiB (about 90 like `prod-.*`), or would take long to compile.
     ///
     /// **Set an [address filter](Self::with_address_filter)**, or a tenant can send requests into your network. A webhook follows no
     /// redirect to another host or port. In a custom sink, declare each

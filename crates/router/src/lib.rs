@@ -60,7 +60,8 @@
 //! The comment in this crate's `src/engine/start.rs` explains what happens when the process dies at any point.
 //!
 //! # Other parts
-//! The router logs with the crate `tracing`. Install a subscriber to see its warnings.
+//! The router logs with the crate `tracing`. Install a subscriber to see its warnings. Each call of a sink runs in the
+//! span `sink`, at the `info` level, with the integration's name in the field `integration`.
 //!
 //! [`Records`] reads and retries dead letters, shows the delivery history, and requests replays.
 #![cfg_attr(docsrs, feature(doc_cfg))]

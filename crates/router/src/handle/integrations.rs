@@ -69,7 +69,7 @@ impl Handle {
     /// that wait, for up to 30 s and while the service accepts them. A warning has the number of those that it drops.
     ///
     /// From this call on, the integration opens no alerts, and its status is [`Failing`](crate::Health::Failing). The router
-    /// finishes the call if you drop it: it retries the closes for up to six hours, and then removes the integration.
+    /// finishes the call if you drop it: it retries the closes for up to six hours, and then removes the integration with a warning.
     ///
     /// A `replace` before the end keeps the integration, and this call then fails with `AlertsOpen`.
     ///
