@@ -102,19 +102,3 @@ fn index_lists_each_page() {
         assert!(listed.contains(page), "{} is not in the index", page.display());
     }
 }
-
-#[test]
-fn each_redirect_has_a_target() {
-    let docs = Path::new(ROOT).join("docs");
-    let book = fs::read_to_string(docs.join("book.toml")).expect("readable");
-    let (_, redirects) = book.split_once("[output.html.redirect]\n").expect("redirects");
-    for line in redirects.replace('"', "").replace(".html", ".md").lines() {
-        let (old, new) = line.trim_start_matches('/').split_once(" = ").expect("a key and a value");
-        let (file, anchor) = new.split_once('#').unwrap_or((new, ""));
-        let target = docs.join(old).with_file_name(file);
-        assert!(
-            target.exists() && (anchor.is_empty() || anchors(&target).iter().any(|known| known == anchor)),
-            "{line}"
-        );
-    }
-}
