@@ -5,7 +5,6 @@ use aws_smithy_runtime_api::client::orchestrator::HttpResponse;
 use aws_smithy_runtime_api::client::result::SdkError;
 use aws_smithy_types::error::metadata::ProvideErrorMetadata;
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{figure, text};
 use tidegate_http::internal::parse_date;
 use tidegate_sink::SinkErrorKind::{self, Misconfigured, Unauthorized, Unconfirmed, Unreachable};
@@ -238,7 +237,7 @@ pub(crate) fn secrets(keys: Option<&StaticKeys>, found: Option<&Credentials>) ->
         [Some(found.secret_access_key()), found.session_token()].into_iter().flatten().map(str::to_owned)
     });
     let mut secrets: Vec<String> = configured.chain(found).filter(|secret| !secret.is_empty()).collect();
-    secrets.order_by_key(|secret| std::cmp::Reverse(secret.len()));
+    secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
     secrets
 }
 

@@ -3,7 +3,6 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
 /// The number of events refused in a row from which the service, and not the events, is the cause.
@@ -134,7 +133,7 @@ impl Refusals<'_> {
         // After a refused event, the largest requests are sent first, which finds a valid event soonest if there is
         // one.
         if !self.has_accepted() && !found.rejected.is_empty() {
-            rest.make_contiguous().order_by_key(|part| Reverse(part.size()));
+            rest.make_contiguous().sort_by_cached_key(|part| Reverse(part.size()));
         }
         true
     }

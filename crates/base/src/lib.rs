@@ -40,8 +40,6 @@ pub mod renewal;
 mod secret;
 pub mod setting;
 #[doc(hidden)]
-pub mod sort;
-#[doc(hidden)]
 pub mod task;
 #[cfg(feature = "encodings")]
 #[doc(hidden)]

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_base::{Secret, expand_home};
 use tidegate_router::Allowance;
 
@@ -185,7 +184,7 @@ impl<'a> Report<'a> {
     pub(crate) fn finish(self, table: &Table) -> Result<Vec<ConfigError>, ConfigErrors> {
         let mut problems = self.problems.take();
         let mut warnings = self.warnings.take();
-        warnings.order_by_key(Problem::start);
+        warnings.sort_by_key(Problem::start);
         if problems.is_empty() {
             return Ok(self.locate(warnings, table));
         }
@@ -214,8 +213,8 @@ impl<'a> Report<'a> {
                 hidden.push(span.clone());
             }
         });
-        covered.order_by_key(|span| span.start);
-        hidden.order_by_key(|span| span.start);
+        covered.sort_by_key(|span| span.start);
+        hidden.sort_by_key(|span| span.start);
         let masks = Masks { hidden: &hidden, covered: &covered };
         problems.into_iter().map(|problem| problem.into_error(self.document, &masks)).collect()
     }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
-use tidegate_base::sort::OrderBy as _;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
@@ -95,7 +94,7 @@ impl Table {
             (key, node)
         };
         let mut entries: Vec<_> = table.into_iter().map(entry).collect();
-        entries.order_by_key(|(key, _)| key.span.start);
+        entries.sort_by_key(|(key, _)| key.span.start);
         Self { entries }
     }
 

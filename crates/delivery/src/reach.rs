@@ -8,7 +8,6 @@ mod text;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::OnceLock;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name};
 
 pub use self::standing::{Stage, Standing};
@@ -215,7 +214,7 @@ impl<'a> Recipients<'a> {
                 standings.push(Standing::new(&Name::from(*name), Stage::Unknown));
             }
         }
-        standings.order_by(|one, other| one.integration.cmp(&other.integration));
+        standings.sort_by(|one, other| one.integration.cmp(&other.integration));
         standings
     }
 

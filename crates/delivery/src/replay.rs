@@ -6,7 +6,6 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_base::Random;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Event, EventKind, Name, time};
 use tidegate_store::{EventLog, Position, Space, StateStore, StoreError};
 
@@ -165,7 +164,7 @@ fn latest(events: Events, since: DateTime<Utc>, started_at: Option<DateTime<Utc>
     let mut events: Vec<Arc<Event>> =
         last.into_values().filter(|event| event.at() >= since && !is_unknown(event)).collect();
     // Events of the same time need an order too, so that a replay can be repeated.
-    events.order_by_key(|event| (event.at(), format!("{event:?}")));
+    events.sort_by_cached_key(|event| (event.at(), format!("{event:?}")));
     events
 }
 

@@ -16,7 +16,6 @@ mod variants;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EventKind, Labels, Name, Resource};
 
 pub use self::catalog::{Catalog, FoundNames, Place, PossibleKind, Unknown};
@@ -54,7 +53,7 @@ impl<'a> Routing<'a> {
         windows: &'a [MuteWindow],
     ) -> Self {
         let mut integrations: Vec<_> = integrations.into_iter().collect();
-        integrations.order_by_key(|one| one.name());
+        integrations.sort_by_key(|one| one.name());
         let filter = RecipientFilter::of(integrations.iter().copied());
         let mut routing = Self { catalog, integrations, filter, windows, classes: Vec::new() };
         routing.classes = routing.classify();

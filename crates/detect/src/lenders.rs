@@ -2,7 +2,6 @@
 //!
 //! The gossip only shows that a node is down. Its log shows why, and so what must happen before its next start.
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::{Kind, node, nodes, saved, share_node};
 use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Presence};
 
@@ -48,7 +47,7 @@ impl<'a> Lenders<'a> {
                 && if starts_any_node { !runs(other) } else { share_node(issue, other) }
         };
         let mut lenders: Vec<&IssueEvent> = open.filter(|other| explains(&other.key)).collect();
-        lenders.order_by_key(|lender| (!is_truncation(lender), !share_node(issue, &lender.key)));
+        lenders.sort_by_cached_key(|lender| (!is_truncation(lender), !share_node(issue, &lender.key)));
         Self(lenders)
     }
 

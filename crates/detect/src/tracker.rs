@@ -17,7 +17,6 @@ use std::hash::{BuildHasher, Hash};
 use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
 use indexmap::IndexMap;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Signal};
 
 use crate::Finding;
@@ -335,7 +334,7 @@ fn positions<'a>(index: &'a Index, name: Option<&Name>) -> impl Iterator<Item = 
 }
 
 fn sort(findings: &mut [Finding]) {
-    findings.order_by(|one, other| one.key.cmp(&other.key));
+    findings.sort_by(|one, other| one.key.cmp(&other.key));
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::{Impact, is_outage, safeguard};
 use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, Coverage, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
@@ -124,9 +123,9 @@ impl<'a> Reader<'a> {
         // The checks and rules of a cluster without readings give it no verdict.
         let measured = self.all().into_iter().filter(|(_, parts)| !parts.nodes.is_empty());
         let mut all: Vec<_> = measured.filter_map(|(name, parts)| Some((name?, parts))).collect();
-        all.order_by_key(|(_, parts)| {
+        all.sort_by_cached_key(|(_, parts)| {
             let mut current: Vec<_> = parts.issues.iter().filter(|issue| !issue.is_recovered()).collect();
-            current.order_by_key(|issue| rank(Some(issue.severity)));
+            current.sort_by_key(|issue| rank(Some(issue.severity)));
             // Matching is costly, so further issues count as not muted.
             let loud =
                 current.into_iter().enumerate().find(|(index, issue)| *index >= MAX_ISSUES || !self.is_muted(issue));
@@ -145,7 +144,7 @@ impl<'a> Reader<'a> {
 
     pub fn details(&self, name: Option<Name>, mut parts: Parts<'_>, pending: Vec<(Name, PendingIssue)>) -> Details {
         let Self { handle, snapshot, now } = *self;
-        parts.issues.order_by_key(|issue| {
+        parts.issues.sort_by_cached_key(|issue| {
             (
                 issue.is_recovered(),
                 !is_outage(issue),
@@ -172,7 +171,7 @@ impl<'a> Reader<'a> {
         let consumers = lags::list(handle.readings(), cluster.name.as_ref(), &parts.issues, now);
         let verdict = HealthSummary::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
         problems.truncate(MAX_ISSUES);
-        problems.order_by_key(|problem| problem.recovered);
+        problems.sort_by_key(|problem| problem.recovered);
         observations.truncate(MAX_ISSUES);
         let figures = handle.readings().figures(cluster.name.as_ref(), now);
         let safeguard = cluster.state.as_deref().and_then(safeguard::for_members);

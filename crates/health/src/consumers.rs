@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Reading, Severity, figure, time};
 use tidegate_router::{ConsumerStatus, Readings};
@@ -93,7 +92,7 @@ pub(crate) fn list(
     };
     let statuses = readings.consumers(cluster.name.as_ref());
     let mut consumers: Vec<Consumer> = statuses.into_iter().map(consumer).collect();
-    consumers.order_by_key(|consumer| rank(consumer.issues.first().map(|issue| issue.severity)));
+    consumers.sort_by_key(|consumer| rank(consumer.issues.first().map(|issue| issue.severity)));
     consumers
 }
 

@@ -2,7 +2,6 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::{Lag, LagReading};
 use tidegate_event::{IssueEvent, Name, time};
 use tidegate_router::Readings;
@@ -54,7 +53,7 @@ pub(crate) fn list(
         }
     };
     let mut consumers: Vec<ConsumerLag> = readings.consumer_lags(cluster).into_iter().map(convert).collect();
-    consumers.order_by_key(|one| (rank(one.issues.first().map(|issue| issue.severity)), one.is_within_threshold()));
+    consumers.sort_by_key(|one| (rank(one.issues.first().map(|issue| issue.severity)), one.is_within_threshold()));
     consumers
 }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::Kind;
 use tidegate_event::{
     ClusterState, Detail, IssueEvent, Member, Name, NodeState, Origin, Presence, Sample, Severity, time,
@@ -194,7 +193,7 @@ impl Node {
             Peer { name, state: member.state.clone(), alive: member.alive, recently_lost }
         };
         let mut sees: Vec<Peer> = peers(status).filter(|_| has_gossip).map(peer).collect();
-        sees.order_by(|a, b| a.name.cmp(&b.name));
+        sees.sort_by(|a, b| a.name.cmp(&b.name));
         let last = status.last_member.as_ref();
         Self {
             name: status.resource.node.clone(),

@@ -5,7 +5,6 @@ use std::fmt::{self, Formatter};
 use std::slice;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::kinds::charts;
 use tidegate_event::figure::{reading, span, time};
 use tidegate_event::{IssueEvent, text};
@@ -159,9 +158,9 @@ impl PostMortem {
             self.timeline.iter().filter(|entry| !is_early(entry.at) && !is_late(entry.at)).collect();
         let is_own = |entry: &TimelineEntry| entry.episode == Some(self.last.episode);
         // The entries of other issues and the notifications are the first to be left out.
-        entries.order_by_key(|entry| (!is_own(entry), entry.name.is_some()));
+        entries.sort_by_cached_key(|entry| (!is_own(entry), entry.name.is_some()));
         let listed = entries.len().min(ROWS);
-        entries[..listed].order_by_key(|entry| (entry.at, entry.kind));
+        entries[..listed].sort_by_key(|entry| (entry.at, entry.kind));
         let entries = entries.into_iter().map(|entry| {
             let text = match &entry.details {
                 _ if is_own(entry) && entry.kind == TimelineKind::Opened && !self.evidence.opening.is_empty() => {

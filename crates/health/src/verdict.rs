@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::{Impact, SetupWarning, is_outage};
 use tidegate_event::internal::NOT_MEASURED;
@@ -82,7 +81,7 @@ pub struct Problem {
 impl Problem {
     /// Returns the problems and the observations. The open issues keep their order, and pending ones follow by severity.
     pub(crate) fn list(open: &[&IssueEvent], mut pending: Vec<(Name, PendingIssue)>) -> (Vec<Self>, Vec<Self>) {
-        pending.order_by_key(|(_, issue)| (issue.is_observation, rank(Some(issue.severity))));
+        pending.sort_by_key(|(_, issue)| (issue.is_observation, rank(Some(issue.severity))));
         let mut listed: BTreeSet<_> =
             open.iter().map(|issue| (issue.key.kind().clone(), issue.key.resource().clone())).collect();
         pending.retain(|(kind, issue)| listed.insert((kind.clone(), issue.resource.clone())));

@@ -4,7 +4,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::Uri;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_base::{Revealed, Secret};
 use tidegate_sink::{SinkError, SinkErrorKind};
 
@@ -41,7 +40,7 @@ pub fn masked(text: &str, secrets: &[&str]) -> String {
         forms.extend([secret.to_owned(), json.to_owned(), json.replace('/', "\\/"), url_encoded(secret)]);
     }
     // Longest first, in case one secret contains another.
-    forms.order_by_key(|form| std::cmp::Reverse(form.len()));
+    forms.sort_by_key(|form| std::cmp::Reverse(form.len()));
     forms.dedup();
     forms.iter().fold(text.to_owned(), |text, form| text.replace(form.as_str(), MASK))
 }

@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::{Uncovered, Variation};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::internal::ResourceLabels;
@@ -191,7 +190,7 @@ impl Detector for Overrides {
         let mut all = self.enabled().filter_map(own_series);
         let mut status = all.next_back()?;
         status.series.extend(all.flat_map(|other| other.series));
-        status.series.order_by_key(|series| series.state);
+        status.series.sort_by_key(|series| series.state);
         status.series.truncate(RuleStatus::MAX_SERIES);
         Some(status)
     }

@@ -7,7 +7,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::config::Plan;
 use tidegate::event::{ClusterState, Commits};
 use tidegate::health::HealthReport;
@@ -61,7 +60,7 @@ pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, F
             reports.push(Report::new(&report, args.json).map_err(Failure::Failed)?);
         }
     }
-    reports.order_by_key(|report| report.is_healthy);
+    reports.sort_by_key(|report| report.is_healthy);
     let texts: Vec<&str> = reports.iter().map(|report| &*report.text).collect();
     print(&for_arguments(texts.join(if args.json { "" } else { "\n" }), &args))?;
     if reports.iter().all(|report| report.is_healthy) { Ok(String::new()) } else { Err(Failure::Reported) }

@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{Plan, PlannedIntegration};
 use tidegate::event::{IssueEvent, Labels, Name, Resource, Severity, figure};
@@ -107,7 +106,7 @@ fn shared_aliases(plan: &Plan, resources: &[&Resource]) -> String {
     let mut pairs = BTreeSet::new();
     for issue in samples(plan, resources) {
         let mut steps: Vec<_> = integrations.iter().filter_map(|one| Some((one, one.select(&issue).ok()?))).collect();
-        steps.order_by_key(|(_, selection)| selection.timing.escalate_after);
+        steps.sort_by_key(|(_, selection)| selection.timing.escalate_after);
         let mut creators = HashMap::new();
         for (one, _) in steps {
             let alert = (one.sink().profile().destination(), one.group_of(&issue));

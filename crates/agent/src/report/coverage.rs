@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write as _;
 
-use tidegate::base::sort::OrderBy as _;
 use tidegate::router::{Coverage, CoverageLine, CoverageState};
 use tidegate::sinks::console::escape;
 
@@ -20,7 +19,7 @@ pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> Strin
         by_result.entry(&coverage.lines).or_default().push(coverage);
     }
     let mut blocks: Vec<Vec<&Coverage>> = by_result.into_values().collect();
-    blocks.order_by_key(|block| block.first().map(|first| (first.urgency(), first.resource.clone())));
+    blocks.sort_by_cached_key(|block| block.first().map(|first| (first.urgency(), first.resource.clone())));
     let limit = |limit| if is_complete { usize::MAX } else { limit };
     let mut text = String::new();
     let mut is_cut = blocks.len() > limit(BLOCKS);
@@ -49,7 +48,7 @@ pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> Strin
 pub(crate) fn summary(all: &[Coverage]) -> String {
     let mut lines: Vec<_> =
         all.iter().flat_map(|one| one.lines.iter()).filter(|line| line.state == CoverageState::NotWatched).collect();
-    lines.order_by_key(|line| (!line.is_lost, line.kinds.len()));
+    lines.sort_by_key(|line| (!line.is_lost, line.kinds.len()));
     let mut seen = HashSet::new();
     let kinds: Vec<&str> =
         lines.iter().flat_map(|line| &line.kinds).map(|kind| &**kind).filter(|kind| seen.insert(*kind)).collect();

@@ -1,7 +1,6 @@
 //! The mutes and inhibitions that delay issues, for `explain` and `route`.
 
 use chrono::{DateTime, Utc};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::internal::is_subsiding;
 use tidegate::event::{IssueEvent, Origin};
@@ -12,7 +11,7 @@ pub(crate) fn of_stopped_agent(mut mutes: Vec<Mute>, windows: &[MuteWindow]) -> 
     let now = SystemClock::new().now();
     mutes.extend(windows.iter().filter_map(|window| window.current(now)));
     mutes.retain(|mute| mute.is_active(now));
-    mutes.order_by_key(|mute| mute.end);
+    mutes.sort_by_key(|mute| mute.end);
     Holds::new(mutes, Inhibitions::default())
 }
 

@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::detect::{Detector, Finding, Ratios, Threshold};
 use tidegate::event::figure::number;
 use tidegate::event::{Event, Name, Resource, Sample, Signal};
@@ -88,7 +87,7 @@ impl Readings {
         let mut line = at.format("%H:%M:%S UTC").to_string();
         // Exceeded limits come first: a narrow terminal cuts the end.
         let mut values: Vec<_> = self.values.iter().collect();
-        values.order_by_key(|(figure, value)| match value {
+        values.sort_by_cached_key(|(figure, value)| match value {
             Some(value) if *value > self.limit(figure) => 0,
             None => 1,
             Some(_) => 2,

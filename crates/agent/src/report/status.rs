@@ -8,7 +8,6 @@ use std::cmp::Reverse;
 use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
 use tidegate::router::{Health, Snapshot};
 use tidegate::sinks::console::escape;
@@ -39,7 +38,7 @@ pub(crate) fn title(issue: &IssueEvent) -> String {
 /// Lists the first mutes that are active. Empty if there are none.
 pub(crate) fn mutes(snapshot: &Snapshot, now: DateTime<Utc>) -> String {
     let mut active: Vec<_> = snapshot.mutes.iter().filter(|mute| mute.is_active(now)).collect();
-    active.order_by_key(|mute| Reverse(mute.end));
+    active.sort_by_key(|mute| Reverse(mute.end));
     let mut text = String::from(if active.is_empty() { "" } else { "Muted:\n" });
     // Writing to a String cannot fail.
     for mute in active.iter().take(LISTED_MUTES) {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, text};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -138,7 +137,7 @@ impl Records {
             kinds.entry(key.splitn(3, '/').nth(2).unwrap_or_default()).or_default().add(totals);
         }
         let mut kinds: Vec<_> = kinds.into_iter().map(|(kind, totals)| (kind.to_owned(), totals)).collect();
-        kinds.order_by(|(one, of_one), (other, of_other)| (of_other.count, one).cmp(&(of_one.count, other)));
+        kinds.sort_by(|(one, of_one), (other, of_other)| (of_other.count, one).cmp(&(of_one.count, other)));
         Ok(kinds)
     }
 }

@@ -4,7 +4,6 @@ use std::fmt;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Origin, figure, time};
 
 use self::log::EndedMute;
@@ -119,7 +118,7 @@ fn story(
     }
     entries.extend(issue.is_closed().then(|| StoryEntry::new(StoryKind::Resolved, issue.at)));
     // The start of an alert comes from the clock of its sender.
-    entries[1..].order_by_key(|entry| entry.at);
+    entries[1..].sort_by_key(|entry| entry.at);
     entries
 }
 

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::is_own_or_raised;
 use tidegate_event::{EpisodeId, IssueEvent, Labels, Name, Notification, Origin, Resource, Severity, time};
 use tidegate_store::{Space, StateStore, StoreError};
@@ -207,7 +206,7 @@ async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Res
         records.iter().filter_map(|(key, value)| NotificationRecord::read(key, value).ok()?.notification);
     entries.extend(notifications.filter(|one| is_of_cluster(&one.resource)).map(TimelineEntry::of_notification));
 
-    entries.order_by_key(|entry| (entry.at, entry.kind));
+    entries.sort_by_key(|entry| (entry.at, entry.kind));
     Ok(entries)
 }
 

@@ -3,7 +3,6 @@ use std::fmt;
 
 use chrono::{DateTime, Datelike, NaiveDateTime, NaiveTime, TimeDelta, Utc, Weekday};
 use tidegate_base::TimeZone;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Name, figure};
 
 use crate::{Mute, MuteDates, MuteMatcher, RouterError, RouterErrorKind};
@@ -90,7 +89,7 @@ impl MuteWindow {
         let planned: Vec<Mute> =
             unlisted.filter_map(|window| window.current(now).or_else(|| window.next(now))).collect();
         mutes.extend(planned);
-        mutes.order_by_key(|mute| mute.start);
+        mutes.sort_by_key(|mute| mute.start);
         mutes
     }
 

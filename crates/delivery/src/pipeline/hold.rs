@@ -5,7 +5,6 @@ use std::fmt;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::is_subsiding;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Severity, figure};
 
@@ -78,7 +77,7 @@ impl Holds {
         let labels = issue.label_view();
         let holds = |mute: &&Mute| mute.matcher.holds_episode(issue, &labels, Some(integration));
         let mut mutes: Vec<&Mute> = self.planned.iter().filter(holds).collect();
-        mutes.order_by_key(|mute| mute.start);
+        mutes.sort_by_key(|mute| mute.start);
         mutes.into_iter().fold(at, |at, mute| if mute.start <= at { at.max(later(mute.end, delay)) } else { at })
     }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_base::Random;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_store::{Change, Space, StateStore, StoreError};
@@ -172,7 +171,7 @@ impl SavedGroups {
             state.ended.extend(saved.ended);
             state.groups.resume(saved.group);
         }
-        state.ended.order_by_key(|event| as_issue(event).map(|member| member.at));
+        state.ended.sort_by_key(|event| as_issue(event).map(|member| member.at));
         for (name, record, is_claimed) in &mut self.releases {
             *is_claimed |= state.releases.restore(name, record);
         }

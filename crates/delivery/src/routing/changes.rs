@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::Severity;
 
 use super::table::{Cluster, Row, Subject, Table, Target};
@@ -33,7 +32,7 @@ impl Table {
         }
         let mut lines: Vec<String> =
             by_cluster(all).map(|(clusters, line)| format!("{}: {line}", names(clusters))).collect();
-        lines.order_by_key(|line| line.contains(GAIN));
+        lines.sort_by_cached_key(|line| line.contains(GAIN));
         lines.extend(self.holds.difference(&before.holds).map(|hold| format!("new {hold}")));
         lines.extend(before.holds.difference(&self.holds).map(|hold| format!("removed {hold}")));
         lines.extend(self.notes.difference(&before.notes).map(|note| format!("now: {note}")));

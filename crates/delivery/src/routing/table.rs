@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Severity, figure};
 
 use crate::{Integration, MuteWindow, Selection};
@@ -102,7 +101,7 @@ impl Target {
         };
         let selected = integrations.into_iter().filter_map(|one| Some((one, one.select(issue).ok()?)));
         let mut steps: Vec<_> = selected.filter(|(one, _)| !is_muted(one)).collect();
-        steps.order_by_key(|(one, selection)| (selection.timing.escalate_after, one.name()));
+        steps.sort_by_key(|(one, selection)| (selection.timing.escalate_after, one.name()));
         steps
     }
 

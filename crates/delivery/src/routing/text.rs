@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::Severity;
 
 use super::table::{Cluster, Row, Subject, Table, Target, most_common};
@@ -70,7 +69,7 @@ impl Table {
         let mut rows: Vec<_> = by_cluster(rows).collect();
         if rows.len() > limit(LINES) {
             // The rows with the fewest recipients must stay visible.
-            rows.order_by_key(|(_, cells)| {
+            rows.sort_by_cached_key(|(_, cells)| {
                 cells.first().map(|critical| (*critical != Target::list(&[]), critical.matches([',', ';']).count()))
             });
         }

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_store::{Change, EventLog, Space, StateStore, StoreError};
 
 use crate::handover::Handover;
@@ -194,7 +193,7 @@ impl BatchLane {
         // After an import or export, the position in this log has the other kind of key.
         let is_own = |(found, record): &mut (String, LaneRecord)| *found == key || record.log == Some(bulk_number);
         let own: Vec<_> = records.extract_if(.., is_own).collect();
-        records.order_by_key(|(_, record)| Reverse(record.started_at));
+        records.sort_by_key(|(_, record)| Reverse(record.started_at));
         let old = records.iter().skip(if is_shared { MAX_OTHER_LOGS } else { 0 }).chain(&own);
         changes.extend(old.filter(|(old, _)| *old != key).map(|(old, _)| Change::delete(Space::Lane, old.clone())));
         let saved = own.into_iter().map(|(_, record)| record).max_by_key(|record| record.log == Some(bulk_number));

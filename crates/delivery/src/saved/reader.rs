@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tidegate_base::Random;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, Name};
 use tidegate_sink::DeliveryId;
 use tidegate_store::{Change, Space, StateStore, StoreError};
@@ -88,7 +87,7 @@ impl Records {
                 Err(error) => found.unreadable.push(unreadable(error)),
             }
         }
-        found.letters.order_by_key(|kept| kept.letter.at);
+        found.letters.sort_by_key(|kept| kept.letter.at);
         Ok(found)
     }
 
@@ -190,7 +189,7 @@ impl History {
             }
         }
         for attempts in history.attempts.values_mut() {
-            attempts.order_by_key(|attempt| attempt.at);
+            attempts.sort_by_key(|attempt| attempt.at);
         }
         history
     }

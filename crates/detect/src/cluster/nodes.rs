@@ -1,6 +1,5 @@
 //! Decides which nodes of a cluster run.
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Detail, Member, Name, NodeState, Presence, ViewErrorKind};
 
 use super::responses::{Response, Responses};
@@ -33,7 +32,7 @@ pub(super) fn list(responses: &Responses<'_>, mut remembered: Vec<NodeState>, ha
     match_by_elimination(&mut unmatched, &mut others, has_leader);
     nodes.append(&mut unmatched);
     nodes.append(&mut others);
-    nodes.order_by(|a, b| a.name.cmp(&b.name));
+    nodes.sort_by(|a, b| a.name.cmp(&b.name));
     add_unreached_peers(&mut nodes, responses);
     nodes
 }

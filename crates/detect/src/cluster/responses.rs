@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{ClusterViews, Member, MemberRole, Name, View, ViewError};
 
 /// The results of a round, sorted by the name of the node.
@@ -32,8 +31,8 @@ impl<'a> Responses<'a> {
                 Err(error) => failed.push((node, error)),
             }
         }
-        all.order_by_key(|response| response.node);
-        failed.order_by_key(|(node, _)| *node);
+        all.sort_by_key(|response| response.node);
+        failed.sort_by_key(|(node, _)| *node);
         Self { all, failed }
     }
 
@@ -54,7 +53,7 @@ impl<'a> Responses<'a> {
             groups.entry(response.view.digest).or_default().push(response.node.clone());
         }
         let mut groups: Vec<Vec<Name>> = groups.into_values().collect();
-        groups.order_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        groups.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         groups
     }
 }

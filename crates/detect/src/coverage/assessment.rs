@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::{Kind, Need, Request, Shortage, Supply, is_name_of};
 use tidegate_event::{Name, Resource};
 
@@ -49,7 +48,7 @@ pub(super) fn assess(
             CoverageLine { lacks_list, ..line }.merge_into(&mut lines);
         }
     }
-    lines.order_by_key(|line| (line.state, !line.is_lost));
+    lines.sort_by_key(|line| (line.state, !line.is_lost));
     lines
 }
 

@@ -5,7 +5,6 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::text;
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 
@@ -68,7 +67,7 @@ impl Authorities {
         // A chain ends on the last expiry date at which it still has a path.
         let mut candidates: Vec<_> = sent.iter().chain(roots.iter().map(|(_, root)| root)).collect();
         candidates.retain(|one| one.not_after < own.not_after);
-        candidates.order_by_key(|one| Reverse(one.not_after));
+        candidates.sort_by_key(|one| Reverse(one.not_after));
         if !candidates.is_empty()
             && !is_valid_at(own.not_after)
             && let Some(first) = candidates.into_iter().find(|one| is_valid_at(one.not_after))

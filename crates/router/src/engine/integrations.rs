@@ -26,7 +26,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{
     Events, Holds, Inhibitions, Integration, Mute, OpenDeliveries, Pipeline, Recipient, RemovedIntegrations,
     RouterError, SavedGroups, Standing, TenantPipeline, is_group, sooner, store_error as failed,
@@ -179,7 +178,7 @@ impl Integrations {
 
     fn sorted(&self) -> impl Iterator<Item = &IntegrationState> {
         let mut states: Vec<_> = self.all.values().collect();
-        states.order_by(|one, other| one.integration.name().cmp(other.integration.name()));
+        states.sort_by(|one, other| one.integration.name().cmp(other.integration.name()));
         states.into_iter()
     }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{mute_ended, mute_started};
 use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, Name};
@@ -81,7 +80,7 @@ impl Mutes {
         let saved = Mute::load(state).await?.into_iter().map(|mute| (mute.id.clone(), mute)).collect();
         let mut mutes = Self { saved, windows, ..Self::default() };
         let mut expired = Silence::load(state).await?;
-        expired.order_by_key(|silence| silence.end);
+        expired.sort_by_key(|silence| silence.end);
         for silence in expired {
             mutes.keep_expired(silence);
         }
@@ -92,7 +91,7 @@ impl Mutes {
     pub(super) fn list(&self, now: DateTime<Utc>) -> Vec<Mute> {
         let windows = self.windows.iter().filter_map(|window| window.current(now));
         let mut mutes: Vec<Mute> = self.saved.values().cloned().chain(windows).collect();
-        mutes.order_by_key(|mute| mute.end);
+        mutes.sort_by_key(|mute| mute.end);
         mutes
     }
 
@@ -276,7 +275,7 @@ impl Mutes {
     pub(super) fn check(&mut self, now: DateTime<Utc>, is_changing: impl Fn(&Name) -> bool) -> Checked {
         let ended = self.saved.extract_if(.., |id, mute| mute.end <= now && !is_changing(id));
         let mut ended: Vec<Mute> = ended.map(|(_, mute)| mute).collect();
-        ended.order_by_key(|mute| mute.end);
+        ended.sort_by_key(|mute| mute.end);
         let mut changes: Vec<Change> = ended.iter().map(|mute| Mute::deletion(&mute.id)).collect();
         changes.extend(ended.iter().flat_map(|mute| self.expire(mute)));
         while self.expired.front().is_some_and(|oldest| self.is_full() || now - oldest.end >= RETENTION) {

@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{INTEGRATION_SPACES, Unsaved, end_of};
 use tidegate_event::Name;
 use tidegate_source::Ack;
@@ -373,7 +372,7 @@ impl Storage {
     fn faults(&self, reads: impl Iterator<Item = StoreFault>) -> Vec<StoreFault> {
         let mut faults: Vec<StoreFault> =
             self.state.fault().into_iter().chain(self.bulk.fault()).chain(reads).collect();
-        faults.order_by_key(|fault| fault.since);
+        faults.sort_by_key(|fault| fault.since);
         faults
     }
 

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{READ_BYTES, end_of, store_error};
 use tidegate_event::{Event, LogRecord, Resource};
 use tidegate_store::{EventLog, Position, StoreError};
@@ -84,7 +83,7 @@ async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> R
     }
     let line = |event: &Event| if let Event::Log(line) = event { Some(LogRecord::clone(line)) } else { None };
     let mut lines: Vec<LogRecord> = before.iter().chain(&after).filter_map(|event| line(event)).collect();
-    lines.order_by_key(|line| line.at);
+    lines.sort_by_key(|line| line.at);
     // The skipped positions may have been deleted already.
     is_cut |= first < nearest && before.len() < LINES_BEFORE && log.read(first, 1).await?.next <= nearest;
     Ok(LogLines { lines, is_cut })

@@ -1,7 +1,6 @@
 //! A history with one entry per day, and the growth that a history of bytes shows.
 
 use chrono::{DateTime, NaiveDate, NaiveTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 
 use super::DailyPoint;
 
@@ -101,7 +100,7 @@ impl Days<DailyPoint> {
             points.iter().find(|to| to.date == date).map(|to| slope(from, to))
         };
         let mut slopes: Vec<f64> = points.iter().filter_map(of_week).collect();
-        slopes.order_by(f64::total_cmp);
+        slopes.sort_by(f64::total_cmp);
         if let Some(median) = slopes.get(slopes.len() / 2) {
             return Some(*median);
         }

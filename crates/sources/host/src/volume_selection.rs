@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::Name;
 
 use crate::Space;
@@ -72,7 +71,7 @@ fn not_mounted(mounts: &[Mount], path: &Path) -> String {
 /// Returns the mounts of local filesystems that store data, grouped by device, the shortest mount point first.
 pub(crate) fn local_devices(mounts: &[Mount]) -> Vec<Vec<&Mount>> {
     let mut local: Vec<&Mount> = mounts.iter().filter(|mount| is_local(mount)).collect();
-    local.order_by_key(|mount| (mount.point.as_os_str().len(), &mount.point));
+    local.sort_by_key(|mount| (mount.point.as_os_str().len(), &mount.point));
     let mut devices: HashMap<&str, Vec<&Mount>> = HashMap::new();
     for mount in local {
         devices.entry(&mount.device).or_default().push(mount);

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Name, Resource};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout_at};
@@ -72,7 +71,7 @@ impl FilesystemQueries {
         let devices = volume_selection::local_devices(mounts);
         let volumes = devices.into_iter().map(|mounts| self.first_folder(mounts, deadline));
         let mut volumes: Vec<MonitoredVolume> = join_all(volumes).await.into_iter().flatten().collect();
-        volumes.order_by(|one, other| one.name.cmp(&other.name));
+        volumes.sort_by(|one, other| one.name.cmp(&other.name));
         volumes
     }
 

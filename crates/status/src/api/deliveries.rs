@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name};
 use tidegate_router::{
     About, Attempt, History, Integration, Reach, Recap, Recipients, Records, RouterError, Stage, Standing, is_group,
@@ -104,7 +103,7 @@ impl ReachSummary {
         let escalation = |one: &Standing| one.at.filter(|_| one.stage == Stage::Escalating);
         let mut next: Vec<_> =
             next.map(|one| Next { integration: one.integration.clone(), at: escalation(one) }).collect();
-        next.order_by_key(|next| next.at);
+        next.sort_by_key(|next| next.at);
         let notified = reach.with_stage(Stage::Delivered).map(|one| one.integration.clone()).collect();
         let hold = |one: &Standing| {
             let (reason, until) = one.hold.as_ref()?;

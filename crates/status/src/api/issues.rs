@@ -3,7 +3,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::{Serialize, Serializer};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, Guide, IssueEvent, IssueState, Name, Reading, Severity, time};
 use tidegate_router::{About, Attempt, Mute, Reach, Recipients, Records, RouterError, StoryEntry, StoryKind, is_group};
 
@@ -183,7 +182,7 @@ impl IssueHistory {
             attempts.into_iter().filter_map(move |attempt| IssueAttempt::new(&integration.into(), attempt.clone()))
         });
         let mut attempts: Vec<_> = attempts.collect();
-        attempts.order_by_key(|attempt| attempt.at);
+        attempts.sort_by_key(|attempt| attempt.at);
         let worst =
             stored.recaps.get(&episode).and_then(|recap| recap.worst.clone()).map(|worst| Worst::new(*worst, &event));
         let continued = current.snapshot.continued.iter().find(|(alert, _)| alert.episode == episode);

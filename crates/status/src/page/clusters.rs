@@ -5,7 +5,6 @@ use std::sync::Arc;
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Resource, Severity, figure};
 use tidegate_router::{Course, Coverage, DailyPoint, Mute};
 
@@ -104,7 +103,7 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
         (cluster, facts, Strip::new(&figures.uptime, monitor.now()))
     });
     let mut sources = sources::list(&monitor, Paging::all()).await?;
-    sources.items.order_by_key(|source| (source.state != "unavailable", source.state == "working"));
+    sources.items.sort_by_key(|source| (source.state != "unavailable", source.state == "working"));
     sources.items.truncate(ITEMS);
     let mutes = issues::active_mutes(&monitor).await?;
     Ok(html(&ListPage { layout: Layout::new(&monitor, "Clusters"), search, clusters, sources, mutes }))
@@ -198,7 +197,7 @@ fn is_following(state: &str) -> bool {
 fn row_nodes(cluster: &Cluster) -> Vec<&Node> {
     let mut nodes: Vec<&Node> = cluster.nodes.iter().collect();
     if nodes.len() > ROW_NODES {
-        nodes.order_by_key(|node| urgency(node));
+        nodes.sort_by_cached_key(|node| urgency(node));
         nodes.truncate(ROW_NODES);
     }
     nodes

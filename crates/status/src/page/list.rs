@@ -9,7 +9,6 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::IntoResponse;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Severity, figure};
 use tidegate_router::{IssueFilter, Mute, Records, is_group};
 
@@ -115,7 +114,7 @@ async fn render(monitor: &Monitor, query: Query, group: Option<Group>) -> Html {
     let unproven = snapshot.integrations.iter().filter(|status| status.last_success.is_none()).count();
     let now = monitor.now();
     let mut mutes = if group.is_some() { Vec::new() } else { snapshot.planned_mutes(now) };
-    mutes.order_by_key(|mute| (mute.start.max(now), Reverse(mute.created_at)));
+    mutes.sort_by_key(|mute| (mute.start.max(now), Reverse(mute.created_at)));
     let mute_count = mutes.len();
     mutes.truncate(ITEMS);
     let code = if error.is_some() { StatusCode::BAD_REQUEST } else { StatusCode::OK };

@@ -1,6 +1,5 @@
 //! The log lines of an issue.
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, LogLevel, LogRecord, text};
 use tidegate_router::{Evidence, LogLines};
 
@@ -57,7 +56,7 @@ fn with_saved(mut found: LogLines, saved: &[LogRecord]) -> LogLines {
     let identity = |line: &LogRecord| (line.at, line.resource.node.clone(), text::cut(&line.message, 200));
     let known: Vec<_> = found.lines.iter().map(identity).collect();
     found.lines.extend(saved.iter().filter(|line| !known.contains(&identity(line))).cloned());
-    found.lines.order_by_key(|line| line.at);
+    found.lines.sort_by_key(|line| line.at);
     found
 }
 

@@ -6,7 +6,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::is_outage;
 use tidegate_detect::kinds::charts::{self, WRITES};
 use tidegate_event::{IssueEvent, Name, Origin, Resource, text};
@@ -55,7 +54,7 @@ impl IssueMarkers {
             issue.at >= since && issue.key.origin() == Origin::Own && issue.key.resource().cluster.as_ref() == cluster
         };
         let mut issues: Vec<_> = all.filter(is_marked).collect();
-        issues.order_by_key(|issue| Reverse((issue.severity, issue.opened_at)));
+        issues.sort_by_key(|issue| Reverse((issue.severity, issue.opened_at)));
         let mut by_chart: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for issue in issues {
             let Some((resource, metric)) = charts::subject(issue) else { continue };

@@ -5,7 +5,6 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use serde_json::{Map, Value};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource};
 use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher, Selector, is_group};
 
@@ -61,7 +60,7 @@ pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
 pub(super) fn preview(matcher: &MuteMatcher, current: &Current) -> Preview {
     let issues = current.snapshot.issues.iter().filter(|issue| !is_group(&issue.key));
     let mut covered: Vec<_> = issues.filter(|issue| covers(matcher, issue, &current.deliveries)).collect();
-    covered.order_by_key(|issue| list::rank(issue));
+    covered.sort_by_cached_key(|issue| list::rank(issue));
     Preview::new(&covered)
 }
 

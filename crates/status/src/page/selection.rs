@@ -10,7 +10,6 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::Uri;
 use tidegate_base::Random;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Severity};
 use tidegate_router::{IssueFilter, Mute, MuteMatcher};
 
@@ -148,7 +147,7 @@ pub(super) async fn acknowledge(State(monitor): Shared, body: Body) -> Html {
         let has_risen = |issue: &&IssueEvent| seen.get(&issue.episode).is_some_and(|seen| issue.severity > *seen);
         let unacknowledged = snapshot.issues.iter().filter(|issue| issue.acknowledgement().is_none());
         let mut risen: Vec<_> = unacknowledged.filter(has_risen).collect();
-        risen.order_by_key(|issue| list::rank(issue));
+        risen.sort_by_cached_key(|issue| list::rank(issue));
         Ok(SelectionPage { has_risen: true, ..SelectionPage::new(layout, false, &risen, &form.back) })
     };
     let page = monitor.read(find_risen).await?;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use tidegate::base::sort::OrderBy as _;
 use tidegate::event::IssueEvent;
 use tidegate::event::internal::BASE_LABELS;
 use tidegate::router::{Hold, Holds};
@@ -75,7 +74,7 @@ fn grouped<'a>(issues: &[&'a IssueEvent]) -> Vec<Vec<&'a IssueEvent>> {
         members.push(issue);
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.order_by_key(|(position, _)| *position);
+    groups.sort_by_key(|(position, _)| *position);
     let rows = |members: Vec<_>| if members.len() < SMALLEST_GROUP { singles(&members) } else { vec![members] };
     groups.into_iter().flat_map(|(_, members)| rows(members)).collect()
 }

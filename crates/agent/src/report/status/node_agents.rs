@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::event::figure;
 use tidegate::forward::NodeReport;
 use tidegate::sinks::console::escape;
@@ -14,7 +13,7 @@ const LISTED: usize = 20;
 /// Lists the nodes with their last report, those with a problem first. Empty if there are none.
 pub(crate) fn describe(reports: &[NodeReport], now: DateTime<Utc>, is_complete: bool) -> String {
     let mut reports: Vec<&NodeReport> = reports.iter().collect();
-    reports.order_by_key(|report| report.problem.is_none());
+    reports.sort_by_key(|report| report.problem.is_none());
     let (listed, others) = reports.split_at(if is_complete { reports.len() } else { reports.len().min(LISTED) });
     let mut text = String::from(if listed.is_empty() { "" } else { "Node agents:\n" });
     // Writing to a String cannot fail.

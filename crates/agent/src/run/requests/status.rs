@@ -1,7 +1,6 @@
 //! The request of `tidegate status`.
 
 use serde::{Deserialize, Serialize};
-use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::IssueEvent;
 use tidegate::forward::Agents;
@@ -35,7 +34,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let open = snapshot.issues.iter().filter(|issue| !is_group(&issue.key)).count();
     let found = selection::with_members(handle, &selection::find(&snapshot.issues, &request.filter)?).await?;
     let mut issues: Vec<&IssueEvent> = found.iter().map(AsRef::as_ref).collect();
-    issues.order_by_key(|issue| urgency(issue));
+    issues.sort_by_cached_key(|issue| urgency(issue));
     let nodes = tools.node_agents.as_ref().map(Agents::reports).unwrap_or_default();
     if request.json {
         let rules = handle.rules().await.map_err(|error| chain(&error))?;

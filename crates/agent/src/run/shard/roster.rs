@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate::base::sort::OrderBy as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::SharedState;
 use tidegate::postgres::{self, Phase, ShardStatus};
@@ -40,7 +39,7 @@ impl Roster {
     /// Replaces the addresses by those of the agents that were seen last, except `own`.
     pub(super) fn update(&mut self, status: &ShardStatus, own: &str) {
         let mut agents: Vec<_> = status.agents.iter().filter(|agent| agent.address != own).collect();
-        agents.order_by_key(|agent| agent.last_seen);
+        agents.sort_by_key(|agent| agent.last_seen);
         let mut addresses: Vec<_> = agents.iter().take(MAX_PEERS).map(|agent| agent.address.clone()).collect();
         addresses.sort();
         addresses.dedup();

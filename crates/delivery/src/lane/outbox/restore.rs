@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{EpisodeId, Event, IssueEvent};
 use tidegate_sink::Keeps;
 use tidegate_store::StoreError;
@@ -34,7 +33,7 @@ impl Outbox {
             }
         }
         // A subject has one open episode at most, and it is the last.
-        known.order_by_key(|(.., event)| !Stamp::of(event).closes);
+        known.sort_by_key(|(.., event)| !Stamp::of(event).closes);
         let mut unreadable = Vec::new();
         for (key, bytes, event) in known {
             match read_episode(key, bytes, event) {

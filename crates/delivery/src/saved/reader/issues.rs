@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Deserialize;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::without_text;
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Notification};
 use tidegate_sink::{Delivery, DeliveryId};
@@ -220,7 +219,7 @@ impl Records {
         let records = self.state().load(Space::Snapshot, NOTIFICATIONS).await.map_err(failed)?;
         let records = records.iter().filter_map(|(key, bytes)| NotificationRecord::read(key, bytes).ok());
         let mut notifications: Vec<_> = records.filter_map(|record| record.notification).collect();
-        notifications.order_by(|one, other| (other.at, &other.id).cmp(&(one.at, &one.id)));
+        notifications.sort_by(|one, other| (other.at, &other.id).cmp(&(one.at, &one.id)));
         Ok(notifications)
     }
 }

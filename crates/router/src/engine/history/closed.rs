@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::SavedEvents;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Labels, Origin, text};
 
@@ -31,7 +30,7 @@ impl Closed {
                 closed.add(recap.at_worst((**issue).clone()));
             }
         }
-        closed.0.make_contiguous().order_by_key(|event| (event.at, event.episode));
+        closed.0.make_contiguous().sort_by_key(|event| (event.at, event.episode));
         closed
     }
 

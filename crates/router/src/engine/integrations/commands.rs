@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{
     BatchLane, DeadLetter, Events, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind,
     SavedLanes, is_group, store_error as failed,
@@ -220,7 +219,7 @@ impl Integrations {
         // Delivered letters must not come back.
         let records = self.read_letters(name, &save.unsaved).await?;
         let mut letters: Vec<_> = records.iter().filter_map(|(key, bytes)| DeadLetter::read(key, bytes).ok()).collect();
-        letters.order_by_key(|letter| letter.at);
+        letters.sort_by_key(|letter| letter.at);
         let new = letters.iter_mut().filter(|letter| letter.asked.is_none());
         let mut effects = Effects::of_changes(new.map(|letter| letter.request_retry(name, &mut self.random)));
         let count = letters.len();

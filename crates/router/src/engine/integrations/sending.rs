@@ -1,7 +1,6 @@
 //! Starts the calls of sinks and the reads of the bulk log, and records their ends.
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_delivery::{Integration, StepTime, is_group, sooner};
 use tidegate_event::{IssueEvent, Name};
 use tokio::runtime;
@@ -99,7 +98,7 @@ impl Integrations {
                 None => {}
             }
         }
-        steps.order_by(Ord::cmp);
+        steps.sort_by(Ord::cmp);
         (has_held_step || !steps.is_empty()).then_some(steps)
     }
 

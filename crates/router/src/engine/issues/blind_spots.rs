@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::BlindSpot;
 use tidegate_event::{Name, text};
 
@@ -82,7 +81,7 @@ fn log_end(kind: &Name, spot: &BlindSpot) {
 /// Returns the name with a typo, or else the shortest one with a further prefix or suffix, such as `_total`.
 fn nearest<'a>(metric: &str, known: &[&'a str]) -> Option<&'a str> {
     let mut known: Vec<&str> = known.iter().copied().filter(|name| *name != metric).collect();
-    known.order_by_key(|name| (name.len(), *name));
+    known.sort_by_key(|name| (name.len(), *name));
     let longer = || known.iter().copied().find(|name| name.starts_with(metric) || name.ends_with(metric));
     text::nearest(metric, known.iter().copied()).or_else(longer)
 }

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_base::sort::OrderBy as _;
-
 use super::comparison::Comparison;
 use super::members::Members;
 use super::response::{Gossip, GossipMember};
@@ -48,7 +46,7 @@ pub(super) fn merge_superseded(gossip: &mut Gossip, members: &Members) {
         clients.filter(|client| count(client) > 1 && !is_gateway(client, gossip, members)).cloned().collect();
     for client in shared {
         let mut same: Vec<GossipMember> = gossip.members.extract_if(.., |member| member.client == client).collect();
-        same.order_by_key(|member| (member.alive, member.recency()));
+        same.sort_by_key(|member| (member.alive, member.recency()));
         let Some(mut latest) = same.pop() else { continue };
         latest.superseded.extend(same.into_iter().filter_map(|member| member.internal));
         gossip.members.push(latest);

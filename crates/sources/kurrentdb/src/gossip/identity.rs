@@ -5,7 +5,6 @@
 
 use std::cmp::Reverse;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::Name;
 
 use super::members::{KnownMember, Members};
@@ -170,7 +169,7 @@ impl<'a> Group<'a> {
     /// Returns the cluster that has most of the polled addresses, for a source that remembers none.
     pub(super) fn likeliest(responses: &'a [NodeGossip]) -> Option<Self> {
         let mut groups: Vec<Self> = Self::all(responses).into_iter().filter(Self::is_cluster).collect();
-        groups.order_by_key(|group| {
+        groups.sort_by_cached_key(|group| {
             let has =
                 |name: &Name| group.responds_at(name) || group.entries().any(|entry| entry.client.name() == *name);
             Reverse((group.0.len(), responses.iter().filter(|(name, _)| has(name)).count(), group.has_leader()))

@@ -9,7 +9,6 @@ mod names;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{ClusterChange, Name, NodeState};
 
 use self::last_seen::LastSeen;
@@ -154,7 +153,7 @@ impl Members {
                 turnover.found_dead.extend((!entry.best.alive).then(|| address.clone()));
             }
         }
-        turnover.found_dead.order_by_key(|address| entries.get(address).map(|entry| entry.best.recency()));
+        turnover.found_dead.sort_by_cached_key(|address| entries.get(address).map(|entry| entry.best.recency()));
         for member in &mut self.list {
             let entry = entries.get(&member.address).map(|entry| entry.best);
             if let Some(entry) = entry {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Commits, Name};
 
 use super::response::{Epoch, GossipMember};
@@ -212,7 +211,7 @@ impl Positions {
         let live = entries.values().filter(|member| member.alive && !member.read_only);
         let counted = live.filter(|member| !self.leader_is_lone || member.is_settled());
         let mut positions: Vec<Option<u64>> = counted.map(|member| member.flushed).collect();
-        positions.order_by(|a, b| b.cmp(a));
+        positions.sort_by(|a, b| b.cmp(a));
         // There is a leader, so these members suffice for a commit, even if the expected size is larger.
         let voters = if voters / 2 < positions.len() { voters } else { positions.len() };
         *positions.get(voters / 2)?

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use futures::future::join_all;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{Cursor, Name, ViewError, ViewErrorKind};
 
 use super::entries::merge_superseded;
@@ -316,7 +315,7 @@ fn responders<'a>(polled: &'a [PolledNode], responses: &'a [NodeGossip]) -> Vec<
         responders.extend(node.map(|polled| &polled.node).zip(own));
     }
     // Any other address than the member's own may lead to another node next time.
-    responders.order_by_key(|(node, own)| (&own.instance, node.address != own.client));
+    responders.sort_by_key(|(node, own)| (&own.instance, node.address != own.client));
     responders.dedup_by_key(|(_, own)| &own.instance);
     responders
 }

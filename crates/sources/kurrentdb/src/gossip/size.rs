@@ -11,7 +11,6 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::LEADER_PROOF;
 use tidegate_event::{ClusterSize, ClusterState, Name, Presence, SizeSource};
 
@@ -267,8 +266,8 @@ fn count_replaced(dead: &[&KnownMember], entries: &Entries<'_>, mut uptimes: Vec
     let longest_uptime = |entry: &GossipMember| Some((now? - entry.stamp?).as_seconds_f64() + NOTICE_TIME as f64);
     let mut dead: Vec<&GossipMember> =
         dead.iter().filter_map(|member| Some(entries.get(&member.address)?.best)).collect();
-    dead.order_by_key(|entry| std::cmp::Reverse(entry.stamp));
-    uptimes.order_by(f64::total_cmp);
+    dead.sort_by_key(|entry| std::cmp::Reverse(entry.stamp));
+    uptimes.sort_by(f64::total_cmp);
     let mut replaced = 0;
     for entry in dead {
         // An election sets this state and renews the time. The member may then have died before any of the starts.

@@ -4,7 +4,6 @@ use std::mem::discriminant;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use tidegate_base::sort::OrderBy as _;
 use tokio::time::Instant;
 
 use super::LagSettings;
@@ -83,7 +82,7 @@ impl Scanner {
     /// Scans for one consumer after the other. Those that start later in the log join in.
     async fn scan_old(&mut self, mut waiting: Vec<Member<'_>>, log: &Log<'_>) {
         while self.budget > 0.0 && !waiting.is_empty() {
-            waiting.order_by_key(|member| (*member.job.turn, member.start()));
+            waiting.sort_by_key(|member| (*member.job.turn, member.start()));
             let first = waiting.remove(0);
             let joins =
                 |other: &mut Member<'_>| !other.is_noisy() && other.fits(&first) && other.start() >= first.start();
@@ -174,7 +173,7 @@ impl Log<'_> {
         let until = Instant::now() + SLICE;
         let mut noisy = Vec::new();
         while !group.is_empty() && Instant::now() < until {
-            group.order_by_key(Member::start);
+            group.sort_by_key(Member::start);
             self.scan(&mut group, until).await;
             group.retain(|member| member.is_open(self.end));
             if group.len() > 1 {

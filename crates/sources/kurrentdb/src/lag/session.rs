@@ -1,6 +1,5 @@
 //! Selects the node to read from, and holds the connections of one round.
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{ClusterState, Commits, MemberRole, Name, Presence};
 use tidegate_http::internal::{Descriptor, Polled};
 use tokio::sync::OnceCell;
@@ -55,7 +54,9 @@ impl Selector {
         let trusted = nodes.iter().filter(|node| !untrusted.contains(&node.name));
         let mut usable: Vec<&Node> = trusted.filter(|node| is_current(&state, node, required)).collect();
         self.failed.retain(|name| nodes.iter().any(|node| node.name == *name));
-        usable.order_by_key(|node| (self.failed.iter().position(|name| *name == node.name), node.name == leader.name));
+        usable.sort_by_cached_key(|node| {
+            (self.failed.iter().position(|name| *name == node.name), node.name == leader.name)
+        });
         let mut error = ReadError::node("no polled node has the current log");
         let descriptor = Descriptor::for_poll(Polled::Nodes).await;
         for node in &usable {

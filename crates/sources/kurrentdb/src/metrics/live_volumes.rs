@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::Usage;
 
 /// The most volumes accepted. A server reports one, and the former ones since its start.
@@ -39,7 +38,7 @@ impl LiveVolumes {
         });
         let new = reported.into_iter().take(LIMIT.saturating_sub(self.known.len()));
         self.known.extend(new.map(|(mount_point, space)| Known { mount_point, space, changed }));
-        self.known.order_by(|one, other| one.mount_point.cmp(&other.mount_point));
+        self.known.sort_by(|one, other| one.mount_point.cmp(&other.mount_point));
         let latest = self.known.iter().map(|known| known.changed).max();
         let live = self.known.iter().filter(|known| Some(known.changed) == latest);
         live.map(|known| (known.mount_point.clone(), known.space)).collect()

@@ -2,7 +2,6 @@
 //!
 //! Growth of the log shows no work: projections skip the events that the server writes itself, and appends without events.
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::{Shortage, Supply};
 
 /// The most events per second that an idle cluster writes, such as statistics and the reports of a scavenge.
@@ -113,7 +112,7 @@ impl Change {
 impl Writes {
     /// Returns the projections that have missed a write. `positions`: those that run and read the whole log.
     pub(super) fn missed_by<'a>(&mut self, mut positions: Vec<(&'a str, f64)>, signs: Signs) -> Vec<&'a str> {
-        positions.order_by(|(_, one), (_, other)| other.total_cmp(one));
+        positions.sort_by(|(_, one), (_, other)| other.total_cmp(one));
         let Some(&(_, front)) = positions.first() else {
             *self = Self::default();
             return Vec::new();

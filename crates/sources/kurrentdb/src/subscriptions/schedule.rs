@@ -7,7 +7,6 @@
 
 use std::cmp::Reverse;
 
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::{Checkpoints, Details, GroupDetails, SubscriptionReading};
 
 /// The most requests in a scrape, and the most for groups whose details were read a moment ago. The groups that need them
@@ -179,7 +178,7 @@ fn can_be_exposed(details: &GroupDetails) -> bool {
 /// Returns the groups whose details are read in this scrape, the most urgent first.
 pub(super) fn select<'a, K>(groups: impl Iterator<Item = (K, &'a mut Schedule)>) -> Vec<(K, &'a mut Schedule)> {
     let mut due: Vec<_> = groups.filter_map(|(key, schedule)| Some((schedule.reason()?, key, schedule))).collect();
-    due.order_by_key(|(reason, _, schedule)| (*reason, Reverse(schedule.age)));
+    due.sort_by_key(|(reason, _, schedule)| (*reason, Reverse(schedule.age)));
     let (mut repeated, mut parked) = (0, 0);
     due.retain(|(reason, ..)| {
         let count = match reason {

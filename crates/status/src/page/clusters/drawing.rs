@@ -1,7 +1,6 @@
 //! The drawing of a cluster: its members on a ring, with a line for each pair.
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 
 use super::{Mark, Tone, is_following, name_of};
 use crate::api::clusters::{Cluster, Health, Node};
@@ -69,7 +68,7 @@ impl<'a> Drawing<'a> {
     /// Creates the drawing; `None` for a cluster without gossip.
     pub(super) fn new(cluster: &'a Cluster) -> Option<Self> {
         let mut nodes: Vec<&Node> = cluster.nodes.iter().filter(|node| node.is_member).collect();
-        nodes.order_by_key(|node| node.read_only);
+        nodes.sort_by_key(|node| node.read_only);
         let omitted = nodes.len().saturating_sub(MAX_MEMBERS);
         nodes.truncate(MAX_MEMBERS);
         let count = nodes.len();
@@ -81,7 +80,7 @@ impl<'a> Drawing<'a> {
         for (index, one) in members.iter().enumerate() {
             links.extend(members.iter().skip(index + 1).map(|other| Link::new(one, other)));
         }
-        links.order_by_key(|link| link.state);
+        links.sort_by_key(|link| link.state);
         Some(Self { height: lowest + 44.0, members, links, omitted, at })
     }
 

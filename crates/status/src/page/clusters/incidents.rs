@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::is_outage;
 use tidegate_detect::kinds::charts::{self, LIVE_NODES};
 use tidegate_event::{IssueEvent, Name, Origin, Severity};
@@ -44,14 +43,14 @@ impl Incidents {
     /// Returns the latest incidents of a cluster, newest first. Outages have priority, and stand for the faults of their nodes.
     pub(super) fn of(&self, cluster: &str) -> Vec<Arc<IssueEvent>> {
         let mut all: Vec<_> = self.0.get(cluster).into_iter().flatten().collect();
-        all.order_by_key(|issue| Reverse((is_outage(issue), issue.began_at())));
+        all.sort_by_cached_key(|issue| Reverse((is_outage(issue), issue.began_at())));
         let mut shown: Vec<Arc<IssueEvent>> = Vec::new();
         for issue in all {
             if shown.len() < SHOWN && !shown.iter().any(|outage| is_part_of(issue, outage)) {
                 shown.push(Arc::clone(issue));
             }
         }
-        shown.order_by_key(|issue| Reverse(issue.began_at()));
+        shown.sort_by_key(|issue| Reverse(issue.began_at()));
         shown
     }
 }

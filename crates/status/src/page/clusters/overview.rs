@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use askama::Template;
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::Impact;
 use tidegate_event::IssueEvent;
 use tidegate_health::Problem;
@@ -45,7 +44,7 @@ impl Overview {
         let incidents = Incidents::new(monitor.closed_issues().await?);
         let mut all = reader.by_urgency();
         // Among many clusters without open issues, those with a recent incident get the cards.
-        all.order_by_key(|(name, parts)| parts.severity().is_none().then(|| Reverse(incidents.last_at(name))));
+        all.sort_by_cached_key(|(name, parts)| parts.severity().is_none().then(|| Reverse(incidents.last_at(name))));
         let (total, with_issues) = (all.len(), all.iter().filter(|(_, parts)| parts.severity().is_some()).count());
         let mut cards = Vec::new();
         for (name, parts) in all.into_iter().take(CARDS) {
@@ -54,7 +53,7 @@ impl Overview {
             let details = reader.details(Some(name), parts, pending);
             cards.push(Card { strip: Strip::new(&details.figures.uptime, now), incident, details });
         }
-        cards.order_by_key(|card| {
+        cards.sort_by_cached_key(|card| {
             (Reverse(current_severity(&card.details)), card.details.verdict.state == State::Healthy)
         });
         Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))

@@ -1,7 +1,6 @@
 //! The charts on the cluster page. All have the same time axis, of at most an hour.
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_detect::internal::CONSUMER_LAG;
 use tidegate_detect::kinds::charts::{self, BACKLOG, WRITES};
 use tidegate_event::Resource;
@@ -28,7 +27,9 @@ pub(super) struct Trend {
 pub(super) fn of_node<'a>(readings: &Readings, node: &'a Node) -> Vec<(&'a Latest, Course)> {
     let mut all: Vec<&Latest> =
         node.readings.iter().filter(|one| node.shows(one.sample.resource.part.as_ref())).collect();
-    all.order_by_key(|latest| COLUMNS.iter().position(|(name, _)| **name == *latest.sample.name).unwrap_or(usize::MAX));
+    all.sort_by_cached_key(|latest| {
+        COLUMNS.iter().position(|(name, _)| **name == *latest.sample.name).unwrap_or(usize::MAX)
+    });
     all.into_iter()
         .filter_map(|latest| Some((latest, readings.course(&latest.sample.resource, &latest.sample.name)?)))
         .collect()
@@ -45,7 +46,7 @@ pub(super) fn of_cluster(readings: &Readings, details: &Details) -> Vec<(String,
         (one.issues.is_empty(), part, BACKLOG, None)
     });
     let mut consumers: Vec<_> = lags.chain(backlogs).collect();
-    consumers.order_by_key(|(is_healthy, ..)| *is_healthy);
+    consumers.sort_by_key(|(is_healthy, ..)| *is_healthy);
     let consumers = consumers.into_iter().filter_map(|(_, part, metric, limit)| {
         let title = format!("{} of {part}", charts::title(metric));
         let resource = cluster.clone().with_part(part);

@@ -6,7 +6,6 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::{IssueEvent, Name, Origin, Severity};
 use tidegate_router::{IssueFilter, is_group};
 
@@ -90,7 +89,7 @@ impl<'a> Found<'a> {
                 found.issues.extend(is_in_view.then_some(issue));
             }
         }
-        found.issues.order_by_key(|issue| rank(issue));
+        found.issues.sort_by_cached_key(|issue| rank(issue));
         // The page of a group shows each member.
         let singles = || vec![Fold::default(); found.issues.len()];
         found.folds = if query.group.is_some() { singles() } else { folds(&found.issues, &Groups::new(all())) };
@@ -173,7 +172,7 @@ impl<'a> Groups<'a> {
         }
         // A group without labels would hide all kinds in one row.
         let mut names: Vec<_> = names.into_iter().filter(|names| !names.is_empty()).collect();
-        names.order_by_key(|names| Reverse((names.iter().any(|name| &***name == "alertname"), names.len())));
+        names.sort_by_cached_key(|names| Reverse((names.iter().any(|name| &***name == "alertname"), names.len())));
         Self { names, ids }
     }
 

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use tidegate::base::sort::OrderBy as _;
 use tidegate::event::{IssueEvent, figure};
 use tidegate::router::{Attempt, Stage};
 use tidegate::sinks::console::escape;
@@ -22,7 +21,7 @@ const RESULTS: usize = 5;
 /// Lists the most urgent episodes, and counts the results of all for each integration.
 pub(super) fn describe(tools: &Tools, episodes: &[&Episode<'_>], problems: &BTreeMap<String, String>) -> String {
     let mut issues: Vec<&IssueEvent> = episodes.iter().filter_map(|episode| episode.events.last()).collect();
-    issues.order_by_key(|issue| (issue.is_closed(), status::urgency(issue)));
+    issues.sort_by_cached_key(|issue| (issue.is_closed(), status::urgency(issue)));
     let open = issues.iter().filter(|issue| !issue.is_closed()).count();
     let mut text = format!("{} episodes match, {open} of them open:\n", episodes.len());
     // Writing to a String cannot fail.
@@ -76,7 +75,7 @@ fn write_counts(text: &mut String, results: impl Iterator<Item = Outcome>) {
         *counts.entry(result).or_default() += 1;
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
-    counts.order_by_key(|(result, count)| Reverse((result.is_failure, *count)));
+    counts.sort_by_key(|(result, count)| Reverse((result.is_failure, *count)));
     // Writing to a String cannot fail.
     for (result, count) in counts.iter().take(RESULTS) {
         let _ = writeln!(text, "  {count:>5}  {}", result.text);

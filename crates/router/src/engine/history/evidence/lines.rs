@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::sort::OrderBy as _;
 use tidegate_event::internal::{Kind, may_be_same_node, node_names};
 use tidegate_event::{ClusterState, Event, IssueEvent, IssueKey, LogRecord, Name, Resource};
 
@@ -98,7 +97,7 @@ impl Collector {
                 saved.push(line);
             }
         }
-        saved.order_by_key(|line| line.at);
+        saved.sort_by_key(|line| line.at);
         if saved.len() > LINES {
             let kept = select(saved, issue);
             let mut indexes = 0..;
@@ -131,7 +130,7 @@ fn select(lines: &[LogRecord], issue: &IssueEvent) -> Vec<usize> {
     let opening = lines.partition_point(|line| line.at <= issue.opened_at);
     let context = opening.saturating_sub(CONTEXT)..opening;
     let mut indexes: Vec<usize> = (0..lines.len()).collect();
-    indexes.order_by_key(|index| {
+    indexes.sort_by_cached_key(|index| {
         let line = &lines[*index];
         let is_nearest = nearest.contains(index);
         let priority = (context.contains(index), is_nearest || distinct.contains(index), importance(line), is_nearest);
