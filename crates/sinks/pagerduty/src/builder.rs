@@ -24,10 +24,11 @@ impl HasBuilder for PagerDuty {
 }
 
 impl PagerDutyBuilder {
-    /// Replaces all settings. Call it before the other methods.
-    pub fn with_config(mut self, config: PagerDutyConfig) -> Self {
-        self.config = config;
-        self
+    /// Replaces the settings. The key and the URL of the REST API stay, unless `config` sets them.
+    pub fn with_config(self, config: PagerDutyConfig) -> Self {
+        let api_key = config.api_key.or(self.config.api_key);
+        let api_endpoint = config.api_endpoint.or(self.config.api_endpoint);
+        Self { config: PagerDutyConfig { api_key, api_endpoint, ..config } }
     }
 
     /// Sets the routing key. Required.
@@ -100,5 +101,17 @@ impl PagerDutyBuilder {
     /// and if the endpoint is invalid or the time limit is zero.
     pub fn build(self) -> Result<PagerDutySink, SettingError> {
         self.config.build_sink()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_configuration_keeps_the_api_key() {
+        let builder = PagerDutySink::builder().with_api_key(Secret::literal("a")).with_api_endpoint("https://a");
+        let config = PagerDutyConfig { routing_key: Some(Secret::literal("b")), ..PagerDutyConfig::default() };
+        assert_eq!(builder.clone().with_config(config).config, builder.with_routing_key(Secret::literal("b")).config);
     }
 }

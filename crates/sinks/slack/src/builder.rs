@@ -24,10 +24,12 @@ impl HasBuilder for Slack {
 }
 
 impl SlackBuilder {
-    /// Replaces all settings. Call it before the other methods.
-    pub fn with_config(mut self, config: SlackConfig) -> Self {
-        self.config = config;
-        self
+    /// Replaces the settings. Those of the buttons and of the updates stay, unless `config` sets them.
+    pub fn with_config(self, config: SlackConfig) -> Self {
+        let app_token = config.app_token.or(self.config.app_token);
+        let allowed_users = config.allowed_users.or(self.config.allowed_users);
+        let updates = if config.updates == Updates::default() { self.config.updates } else { config.updates };
+        Self { config: SlackConfig { app_token, allowed_users, updates, ..config } }
     }
 
     /// Sets the bot token, to post and edit messages. It needs a [channel](Self::with_channel).
@@ -112,5 +114,20 @@ impl SlackBuilder {
     /// and if the address is invalid or the time limit is zero.
     pub fn build(self) -> Result<SlackSink, SettingError> {
         self.config.build_sink()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_configuration_keeps_the_buttons_and_their_users() {
+        let builder = SlackSink::builder()
+            .with_app_token(Secret::literal("a"))
+            .with_allowed_users(["U1"])
+            .with_updates(Updates::Thread);
+        let config = SlackConfig { token: Some(Secret::literal("b")), ..SlackConfig::default() };
+        assert_eq!(builder.clone().with_config(config).config, builder.with_token(Secret::literal("b")).config);
     }
 }

@@ -21,10 +21,26 @@ impl WebhookSink {
 }
 
 impl WebhookBuilder {
-    /// Replaces all settings. Call it before the other methods.
-    pub fn with_config(mut self, config: WebhookConfig) -> Self {
-        self.config = config;
-        self
+    /// Replaces the settings. The authentication, the headers, the TLS files and the format stay, unless `config` sets them.
+    pub fn with_config(self, config: WebhookConfig) -> Self {
+        let former = self.config;
+        let config = WebhookConfig {
+            format: config.format.or(former.format),
+            max_alerts: config.max_alerts.or(former.max_alerts),
+            receiver: config.receiver.or(former.receiver),
+            external_url: config.external_url.or(former.external_url),
+            body: config.body.or(former.body),
+            bearer_token: config.bearer_token.or(former.bearer_token),
+            username: config.username.or(former.username),
+            password: config.password.or(former.password),
+            ca_file: config.ca_file.or(former.ca_file),
+            client_certificate: config.client_certificate.or(former.client_certificate),
+            client_key: config.client_key.or(former.client_key),
+            authorization: config.authorization.or(former.authorization),
+            headers: former.headers.into_iter().chain(config.headers).collect(),
+            ..config
+        };
+        Self { config }
     }
 
     /// Sets the URL of the receiver. Required.
@@ -153,5 +169,21 @@ impl WebhookBuilder {
     /// and if the URL is not allowed, the time limit is zero, or a file for TLS is invalid.
     pub fn build(self) -> Result<WebhookSink, SettingError> {
         self.config.build_sink()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_configuration_keeps_the_credentials_and_the_format() {
+        let builder = WebhookSink::builder()
+            .with_bearer_token(Secret::literal("a"))
+            .with_header("x-a", Secret::literal("a"))
+            .with_ca_file("ca.pem")
+            .with_alertmanager_format();
+        let config = WebhookConfig { url: Some("https://b".to_owned()), ..WebhookConfig::default() };
+        assert_eq!(builder.clone().with_config(config).config, builder.with_url("https://b").config);
     }
 }
