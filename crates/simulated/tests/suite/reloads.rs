@@ -53,7 +53,7 @@ enum Interruption {
 #[ignore = "a long simulation: run it with --ignored"]
 async fn reloads_move_no_open_or_close_and_restarts_only_pause_the_timers() {
     let mut found = BTreeSet::new();
-    let mut report = String::new();
+    let mut report = Vec::new();
     for scenario in Scenario::all().filter(|scenario| scenario.name() != "issue-digest") {
         let recording = record(scenario).await;
         let expected = play(&recording, None).await;
@@ -63,14 +63,16 @@ async fn reloads_move_no_open_or_close_and_restarts_only_pause_the_timers() {
             for key @ (change, _) in expected.keys().chain(changes.keys()).collect::<BTreeSet<_>>() {
                 let [before, after] = [&expected, &changes].map(|all| all.get(key).cloned().unwrap_or_default());
                 if !is_on_time(&before, &after, interruption) && found.insert((scenario.name(), change.clone())) {
-                    report +=
-                        &format!("{}, {interruption:?}: {change} at {after:?} s, not {before:?}\n", scenario.name());
+                    report.push(format!(
+                        "{}, {interruption:?}: {change} at {after:?} s, not {before:?}",
+                        scenario.name()
+                    ));
                 }
             }
         }
     }
     let known = KNOWN_FAULTS.iter().map(|(scenario, change)| (*scenario, (*change).to_owned())).collect();
-    assert!(found == known, "new: {:?}\nfixed: {:?}\n{report}", &found - &known, &known - &found);
+    assert!(found == known, "new: {:?}\nfixed: {:?}\n{report:#?}", &found - &known, &known - &found);
 }
 
 fn is_on_time(expected: &[u64], found: &[u64], interruption: Interruption) -> bool {

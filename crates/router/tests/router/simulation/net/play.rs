@@ -11,7 +11,7 @@ use futures::stream::{self, BoxStream};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal, Threshold};
 use tidegate_event::{Acknowledgement, Cursor, EventKind, IssueEvent, IssueKey, Signal};
-use tidegate_router::{Alert, Handle, Integration, Readings, RouteSettings, Subscription};
+use tidegate_router::{Alert, Handle, Integration, Readings, RouteSettings, Snapshot, Subscription};
 use tidegate_sink::ResponseAction;
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 use tokio::sync::watch;
@@ -258,8 +258,8 @@ impl Player {
 
     async fn respond(&self, step: Step, issue: AlertIndex, response: Response) {
         let (handle, now) = (self.handle(), self.clock.system_time());
-        let issues = handle.snapshot().await.expect("a running router").issues;
-        let Some(episode) = issues.iter().filter(is_single).cycle().nth(issue).map(|it| it.episode) else { return };
+        let snapshot = handle.snapshot().await.expect("a running router");
+        let Some(episode) = single_issues(&snapshot).cycle().nth(issue).map(|it| it.episode) else { return };
         let request = async move {
             match response {
                 Response::Acknowledge => handle.acknowledge(episode, Acknowledgement::new("anna", now)).await,
@@ -324,7 +324,7 @@ impl Player {
     async fn observe(&mut self) {
         let Some(router) = &self.router else { return };
         let snapshot = router.handle.snapshot().await.expect("a running router");
-        let open: BTreeSet<String> = snapshot.issues.iter().filter(is_single).map(name).collect();
+        let open: BTreeSet<String> = single_issues(&snapshot).map(name).collect();
         self.open.difference(&open).for_each(|name| self.journal.add(Fact::Closed(name.clone())));
         open.difference(&self.open).for_each(|name| self.journal.add(Fact::Opened(name.clone())));
         self.open = open;
@@ -340,8 +340,9 @@ impl Player {
     }
 }
 
-fn is_single(issue: &&IssueEvent) -> bool {
-    issue.key.group().is_none()
+/// Returns the open issues without the groups.
+fn single_issues(snapshot: &Snapshot) -> impl Iterator<Item = &IssueEvent> + Clone {
+    snapshot.issues.iter().filter(|issue| issue.key.group().is_none())
 }
 
 fn ending(alert: &Alert, at: DateTime<Utc>) -> Alert {

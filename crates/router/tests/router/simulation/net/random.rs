@@ -58,7 +58,7 @@ impl Schedule {
         for destination in &mut self.destinations {
             destination.owner = pick(random, &[Owner::Operator, Owner::Shared, Owner::Isolated, Owner::Isolated]);
         }
-        if random.one_in(4) {
+        if random.one_in(3) {
             self.destinations.push(Destination { owner: Owner::Impostor, ..Destination::new(ServiceKind::Chat) });
         }
         self
@@ -85,6 +85,8 @@ impl Topic {
         let raised = (pick(random, &RAISED), node);
         let response = pick(random, &[Response::Acknowledge, Response::Acknowledge, Response::TakeBack]);
         let click = Step::Click(place, alert, response);
+        let acknowledge = Step::Click(place, alert, Response::Acknowledge);
+        let take_back = |place| Step::Click(place, alert, Response::TakeBack);
         let change = |change| Step::Node(place / 2, change);
         let pause = Step::Wait(pick(random, &[1, 4, 7]));
         let (downtime, restore) = (pick(random, &[0, 0, 1, 8]), pick(random, &[1, 6]));
@@ -107,10 +109,20 @@ impl Topic {
             (Self::Clicks, 0) => vec![Step::Click(place, alert, Response::Mute)],
             (Self::Clicks, 1) => vec![Step::ResolveByHand(place, alert)],
             (Self::Clicks, _) => vec![click],
-            (Self::Operator, 0..3) => vec![click, Step::Isolate(place)],
-            (Self::Operator, 3) => vec![Step::Respond(alert, Response::Mute)],
+            (Self::Operator, 0..2) => vec![acknowledge, Step::Isolate(place), take_back(place)],
+            (Self::Operator, 2..5) => {
+                let restart = Step::Restart { downtime, restore };
+                vec![acknowledge, Step::Isolate(place), restart, take_back(pick(random, &[0, 1, place]))]
+            }
+            (Self::Operator, 5) => vec![Step::Respond(alert, Response::Mute)],
             (Self::Operator, _) => vec![Step::Respond(alert, response)],
             (Self::Services, 0) => vec![Step::NewKey(place)],
+            // Other alerts pass a rejected one, which then gets a new member.
+            (Self::Services, 1) => {
+                let warning = |kind, node| Step::Raise((kind, node), Some(Severity::Warning));
+                let rejects = Step::Behave(place, Behaviour::RejectKind(RAISED[0]));
+                vec![rejects, warning(RAISED[0], "a"), warning(RAISED[1], "c"), pause, warning(RAISED[0], "c")]
+            }
             (Self::Services, _) => vec![Step::Behave(place, behaviour(random))],
             (Self::Machine, 0..3) => vec![Step::SetClock(pick(random, &[-240, -8, 8, 240]))],
             (Self::Machine, _) => vec![Step::FailSaves(pick(random, &[1, 3, 12])), click],
