@@ -4,7 +4,7 @@ use std::fmt;
 
 use tidegate_event::{IssueKey, Labels, Name, Origin, Resource, Severity};
 
-use crate::{ALERT_GROUP, RouteSettings, Selector};
+use crate::{RouteSettings, Selector};
 
 /// The label with the name of the integration, in the groups of earlier versions.
 pub(crate) const INTEGRATION: &str = "__integration__";

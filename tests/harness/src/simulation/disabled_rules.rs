@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use tidegate_sink::{Outcome, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Outcome, SinkError, SinkErrorKind};
 
 use super::schedule::simulate_in;
 use super::world::World;
