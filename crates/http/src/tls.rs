@@ -16,7 +16,6 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore};
-use tidegate_base::text;
 
 pub use self::chain::{Authorities, Expiry};
 pub use self::expiry::not_after;
@@ -28,6 +27,9 @@ use crate::{TransportError, TransportErrorKind};
 /// The end of the error for a server that has never responded to plain HTTP.
 #[doc(hidden)]
 pub const TRY_HTTPS: &str = "; if the port uses TLS, the URL must begin with https://";
+
+/// The ASCII bytes that UTF-16 and quoting add to a PEM file.
+const NOT_IN_PEM: [u8; 3] = [0, b'"', b'\''];
 
 /// A TLS client configuration.
 #[derive(Debug, Clone)]
@@ -129,12 +131,13 @@ pub fn failure<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error
     })
 }
 
-/// Converts a PEM file to ASCII, without byte order marks, quotes and indentation.
+/// Converts a PEM file in UTF-8 or UTF-16 to ASCII, without byte order marks, quotes and indentation.
 ///
-/// The file is UTF-8, or UTF-16 with a byte order mark. Files that were joined without a line break are separated.
+/// It also separates files that were joined without a line break.
 pub fn plain_pem(file: &[u8]) -> Vec<u8> {
-    // Only comments can have other characters, so invalid bytes change no certificate.
-    let text = text::decode(file).text.replace(|letter: char| !letter.is_ascii() || matches!(letter, '"' | '\''), "");
+    // PEM is ASCII, so this needs no decoder, and works for a bundle of files with different encodings.
+    let ascii = file.iter().filter(|byte| byte.is_ascii() && !NOT_IN_PEM.contains(byte));
+    let text: String = ascii.copied().map(char::from).collect();
     let mut plain = String::with_capacity(text.len());
     for line in text.split_inclusive(['\r', '\n']).map(|line| line.trim_start_matches([' ', '\t'])) {
         if line.starts_with("-----END ") {
@@ -149,9 +152,7 @@ pub fn plain_pem(file: &[u8]) -> Vec<u8> {
 fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportError> {
     let mut certificates = Vec::new();
     let mut trial = RootCertStore::empty();
-    let plain = plain_pem(pem);
-    // The `pem` crate would accept a bundle that a renewal has cut off, and reject a commented-out certificate.
-    for certificate in CertificateDer::pem_slice_iter(&plain) {
+    for certificate in CertificateDer::pem_slice_iter(&plain_pem(pem)) {
         let certificate = certificate.map_err(|_| invalid("the certificates are incomplete or not valid PEM"))?;
         trial
             .add(certificate.clone())
@@ -160,9 +161,6 @@ fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportErr
     }
     if certificates.is_empty() && !pem.is_empty() {
         return Err(invalid("there is no certificate; expected PEM, with a line -----BEGIN CERTIFICATE-----"));
-    }
-    if plain.contains(&0) {
-        return Err(invalid("a part of the certificates is not UTF-8 text; save the file as UTF-8"));
     }
     Ok(certificates)
 }
@@ -181,7 +179,6 @@ mod tests {
         for (file, count) in [
             (format!("{}{second}", first.trim_end()), 2),
             (format!("{}{}", first.trim_end(), prefixed("    ")), 2),
-            (format!("\u{feff}{}\u{feff}{second}", first.trim_end()), 2),
             (prefixed("\t"), 1),
             (first.clone() + &prefixed("# "), 1),
         ] {
@@ -190,12 +187,16 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_an_error_except_in_comments() {
+    fn a_bundle_of_files_with_different_encodings_loses_no_certificate() {
         let pem = rcgen::generate_simple_self_signed(["a".to_owned()]).expect("valid").cert.pem();
-        let read = |parts: [&[u8]; 2]| super::certificates(&parts.concat()).map_err(|error| error.to_string());
-        let utf16: Vec<_> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(read([b"# caf\xe9\n", pem.as_bytes()]).expect("valid").len(), 1);
-        assert!(read([b"", &utf16]).expect_err("no mark").contains("there is no certificate"));
-        assert!(read([pem.as_bytes(), &utf16]).expect_err("two encodings").contains("save the file as UTF-8"));
+        let marked = format!("\u{feff}{pem}");
+        let utf16 = |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect::<Vec<_>>();
+        let files =
+            [pem.clone().into_bytes(), marked.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)];
+        for first in &files {
+            for second in &files {
+                assert_eq!(super::certificates(&[&first[..], second].concat()).expect("valid").len(), 2);
+            }
+        }
     }
 }

@@ -133,9 +133,6 @@ fn read_chain(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
     if chain.is_empty() {
         return Err(invalid("the file has no certificate; expected PEM, with a line -----BEGIN CERTIFICATE-----"));
     }
-    if pem.contains(&0) {
-        return Err(invalid("a part of the file is not UTF-8 text; save the file as UTF-8"));
-    }
     if chain.first().is_some_and(|own| ParsedCertificate::try_from(own).is_err()) {
         return Err(invalid("the first certificate in the file is not a valid X.509 certificate of version 3"));
     }

@@ -214,7 +214,7 @@ async fn reads_ssl_cert_file_as_windows_saves_it() {
 
     const URL: &str = "TIDEGATE_TEST_URL";
     let (address, pem) = service_for("127.0.0.1").await;
-    let utf16 = format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16 = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for content in [pem.clone().into_bytes(), format!("\u{feff}{pem}").into_bytes(), utf16] {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(&file, content).expect("written");
