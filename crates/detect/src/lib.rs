@@ -114,7 +114,6 @@ mod variation;
 pub use cluster::{ClusterRound, ClusterRounds};
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 pub use coverage::{Coverage, CoverageLine, CoverageState};
-#[doc(hidden)]
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};

@@ -94,7 +94,6 @@ pub use cluster::{
 };
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
-#[doc(hidden)]
 pub use error::{EventError, EventErrorKind};
 pub use event::{Event, EventKind};
 pub use fields::Fields;
