@@ -1,7 +1,7 @@
 //! Promises that need no reference model.
 //!
-//! Where the router breaks one, the situation is a [`KnownFault`]. The random schedules skip only that situation. Its example
-//! must still fail, so the change that fixes it must also delete it.
+//! Where the router breaks one, the situation is a [`KnownFault`]. The test accepts the differences that this fault can cause,
+//! so it can hide another one. Its example must still fail, so the change that fixes it must also delete it.
 
 mod heartbeat;
 mod reloads;
@@ -42,7 +42,11 @@ impl Promise {
     fn check(&self) {
         for fault in self.known_faults {
             let is_fault = |found: &Violation| matches!(found, Violation::Known(it) if it.situation == fault.situation);
-            let found = (self.violations)(&(fault.example)());
+            let example = (fault.example)();
+            if let Some(text) = self.new_violation(&example) {
+                panic!("the example of a known fault fails in a new way\n{example}{text}");
+            }
+            let found = (self.violations)(&example);
             assert!(found.iter().any(is_fault), "this fault is fixed, so delete it: {}", fault.situation);
         }
         let schedule_of = |seed| (self.schedule)(&mut Random::seeded(seed));

@@ -79,15 +79,15 @@ fn destination(random: &mut Random, minutes: u32) -> Destination {
 
 impl Topic {
     fn steps(self, random: &mut Random) -> Vec<Step> {
-        // Low indexes are more likely, so that several steps concern the same destination or alert.
-        let [place, alert] = [(); 2].map(|()| pick(random, &[0, 0, 0, 1, 1, 2, 3]));
+        // `target` selects a destination or a node. Low indexes are more likely, so that several steps concern the same one.
+        let [target, alert] = [(); 2].map(|()| pick(random, &[0, 0, 0, 1, 1, 2, 3]));
         let node = pick(random, &["a", "a", "b"]);
         let raised = (pick(random, &RAISED), node);
         let response = pick(random, &[Response::Acknowledge, Response::Acknowledge, Response::TakeBack]);
-        let click = Step::Click(place, alert, response);
-        let acknowledge = Step::Click(place, alert, Response::Acknowledge);
-        let take_back = |place| Step::Click(place, alert, Response::TakeBack);
-        let change = |change| Step::Node(place / 2, change);
+        let click = Step::Click(target, alert, response);
+        let acknowledge = Step::Click(target, alert, Response::Acknowledge);
+        let take_back = |target| Step::Click(target, alert, Response::TakeBack);
+        let change = |change| Step::Node(target / 2, change);
         let pause = Step::Wait(pick(random, &[1, 4, 7]));
         let (downtime, restore) = (pick(random, &[0, 0, 1, 8]), pick(random, &[1, 6]));
         match (self, random.below(10)) {
@@ -105,25 +105,25 @@ impl Topic {
             (Self::Timers, 0..5) => vec![Step::Disk(pick(random, &[50, 85, 85, 95]))],
             (Self::Timers, 5..7) => vec![Step::Fire((ALERT, node)), pause, Step::Abandon((ALERT, node))],
             (Self::Timers, 7..9) => vec![Step::SourceFails(!random.one_in(3))],
-            (Self::Timers, _) => vec![Step::ListenerFails(place, !random.one_in(3))],
-            (Self::Clicks, 0) => vec![Step::Click(place, alert, Response::Mute)],
-            (Self::Clicks, 1) => vec![Step::ResolveByHand(place, alert)],
+            (Self::Timers, _) => vec![Step::ListenerFails(target, !random.one_in(3))],
+            (Self::Clicks, 0) => vec![Step::Click(target, alert, Response::Mute)],
+            (Self::Clicks, 1) => vec![Step::ResolveByHand(target, alert)],
             (Self::Clicks, _) => vec![click],
-            (Self::Operator, 0..2) => vec![acknowledge, Step::Isolate(place), take_back(place)],
+            (Self::Operator, 0..2) => vec![acknowledge, Step::Isolate(target), take_back(target)],
             (Self::Operator, 2..5) => {
                 let restart = Step::Restart { downtime, restore };
-                vec![acknowledge, Step::Isolate(place), restart, take_back(pick(random, &[0, 1, place]))]
+                vec![acknowledge, Step::Isolate(target), restart, take_back(pick(random, &[0, 1, target]))]
             }
             (Self::Operator, 5) => vec![Step::Respond(alert, Response::Mute)],
             (Self::Operator, _) => vec![Step::Respond(alert, response)],
-            (Self::Services, 0) => vec![Step::NewKey(place)],
+            (Self::Services, 0) => vec![Step::NewKey(target)],
             // Other alerts pass a rejected one, which then gets a new member.
             (Self::Services, 1) => {
                 let warning = |kind, node| Step::Raise((kind, node), Some(Severity::Warning));
-                let rejects = Step::Behave(place, Behaviour::RejectKind(RAISED[0]));
+                let rejects = Step::Behave(target, Behaviour::RejectKind(RAISED[0]));
                 vec![rejects, warning(RAISED[0], "a"), warning(RAISED[1], "c"), pause, warning(RAISED[0], "c")]
             }
-            (Self::Services, _) => vec![Step::Behave(place, behaviour(random))],
+            (Self::Services, _) => vec![Step::Behave(target, behaviour(random))],
             (Self::Machine, 0..3) => vec![Step::SetClock(pick(random, &[-240, -8, 8, 240]))],
             (Self::Machine, _) => vec![Step::FailSaves(pick(random, &[1, 3, 12])), click],
             (Self::Restarts, 0..3) => vec![Step::Reload],

@@ -1,7 +1,7 @@
 //! A reload without a change moves no open, close, escalation or heartbeat by more than one poll.
 //!
 //! `crates/simulated/tests/suite/reloads.rs` checks this for each built-in detector, and also checks restarts. The agent's
-//! suite checks the timer of the heartbeat.
+//! suite has a test for the timer of the heartbeat.
 
 use std::collections::BTreeSet;
 
@@ -100,23 +100,24 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
     }
     // The later differences may follow from the first.
     let Some((round, milestone, run)) = moved.into_iter().min() else { return Vec::new() };
-    let has_failed = with.iter().any(|entry| entry.round <= round && matches!(entry.fact, Fact::CanDeliver(_, false)));
-    let has_abandoned =
-        with.iter().any(|entry| entry.round <= round && matches!(entry.fact, Fact::Step(Step::Abandon(_))));
-    let is_about = |name: &str, kinds: &[&str]| kinds.iter().any(|kind| name.starts_with(kind));
-    let fault = match milestone {
-        Milestone::Closed(name) if is_about(name, &["node-fatal", "log-truncation"]) && run == "without" => &QUIET_TIME,
-        Milestone::Opened(name) | Milestone::Closed(name) if is_about(name, &["Slow"]) && has_abandoned => &EXPIRY,
-        Milestone::Opened(name) | Milestone::Closed(name) if is_about(name, &["listener-unavailable"]) => {
-            &FAILING_LISTENER
-        }
-        Milestone::Opened(name) | Milestone::Closed(name) | Milestone::Sent(_, name)
-            if is_about(name, &["sink-unavailable"]) =>
-        {
+    let has_step = |is_wanted: fn(Step) -> bool| {
+        let mut earlier = without.iter().take_while(|entry| entry.round <= round);
+        earlier.any(|entry| matches!(entry.fact, Fact::Step(step) if is_wanted(step)))
+    };
+    let has_failing_service = has_step(|step| matches!(step, Step::Behave(_, it) if it != Behaviour::Accept));
+    let has_failing_listener = has_step(|step| matches!(step, Step::ListenerFails(_, true)));
+    let has_abandoned_alert = has_step(|step| matches!(step, Step::Abandon(_)));
+    let kind = match milestone {
+        Milestone::Opened(name) | Milestone::Closed(name) | Milestone::Sent(_, name) => name.split(' ').next(),
+        Milestone::CanDeliver(..) => None,
+    };
+    let fault = match (milestone, kind) {
+        (Milestone::Closed(_), Some("node-fatal" | "log-truncation")) if run == "without" => &QUIET_TIME,
+        (Milestone::Opened(_) | Milestone::Closed(_), Some("Slow")) if has_abandoned_alert => &EXPIRY,
+        (_, Some("listener-unavailable")) if has_failing_listener => &FAILING_LISTENER,
+        (Milestone::CanDeliver(..) | Milestone::Sent(..), _) | (_, Some("sink-unavailable")) if has_failing_service => {
             &FAILING_SERVICE
         }
-        Milestone::CanDeliver(..) => &FAILING_SERVICE,
-        Milestone::Sent(..) if has_failed => &FAILING_SERVICE,
         _ => {
             let runs = [&with, &without].map(|entries| outline(entries)).join("\n");
             return vec![Violation::New(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))];

@@ -55,8 +55,8 @@ struct Request {
 fn schedule(random: &mut Random) -> Schedule {
     let mut schedule = Schedule::random(random, &[Nodes, Nodes, Nodes, Nodes, Clicks, Clicks, Restarts]);
     schedule.destinations[0].kind = ServiceKind::Pager;
-    // Each node has one kind of problem. A node that is back from a truncation lends that remedy to no crash, which is more than
-    // a remark.
+    // Each node has only one kind of problem. Otherwise a comeback would be more than a remark, because it stops the alert of
+    // a crash from repeating the remedy of the node's truncation.
     for step in &mut schedule.steps {
         match step {
             Node(node, Crash) => *node = 0,

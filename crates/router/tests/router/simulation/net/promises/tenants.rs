@@ -6,7 +6,7 @@ use tidegate_event::{Notice, Severity};
 
 use super::{KnownFault, Promise, Violation, differences, outline};
 use crate::simulation::clock::Round;
-use crate::simulation::net::journal::{Entry, Fact, calls, name};
+use crate::simulation::net::journal::{Call, Entry, Fact, calls, kind, name};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Machine, Nodes, Restarts};
 use crate::simulation::net::schedule::Step::{Click, FailSaves, Node, Raise, Reload, Restart, SetClock, Wait};
@@ -60,7 +60,7 @@ struct Received {
 }
 
 impl Received {
-    fn place(&self) -> (Round, usize, &str) {
+    fn position(&self) -> (Round, usize, &str) {
         (self.round, self.destination, &self.alert)
     }
 }
@@ -92,12 +92,12 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
     let [expected, found] = [&operator, &tenant].map(|entries| received(entries, schedule.destinations.len()));
     let same = expected.iter().zip(&found).take_while(|(expected, found)| expected == found).count();
     let pair = [expected.get(same), found.get(same)];
-    let Some(first) = pair.into_iter().flatten().min_by_key(|it| it.place()) else {
+    let Some(first) = pair.into_iter().flatten().min_by_key(|it| it.position()) else {
         return Vec::new();
     };
     let [one, other] = pair.map(|received| received.map_or(&Value::Null, |it| &it.content));
     let differences = differences(one, other);
-    let is_same_request = matches!(pair, [Some(one), Some(other)] if one.place() == other.place());
+    let is_same_request = matches!(pair, [Some(one), Some(other)] if one.position() == other.position());
     let changes_meaning = |path: &String| MEANING.iter().any(|part| path == part);
     let difference = match is_same_request {
         true if differences.keys().all(|path| path == "/event/key/problem") => Difference::WorstState,
@@ -105,7 +105,7 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
         false if first.is_edit => Difference::Edit,
         _ => Difference::Other,
     };
-    let violation = explain(difference, first.round, &tenant).map_or_else(
+    let violation = explain(difference, first, &tenant).map_or_else(
         || {
             let runs = [&operator, &tenant].map(|entries| outline(entries)).join("\n");
             Violation::New(format!("round {}, operator | tenant: {differences:?}\n{runs}", first.round))
@@ -116,17 +116,21 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
 }
 
 /// Returns the known fault that can have caused the first difference.
-fn explain(difference: Difference, round: Round, entries: &[Entry]) -> Option<&'static KnownFault> {
-    let before: Vec<&Fact> = entries.iter().take_while(|entry| entry.round <= round).map(|entry| &entry.fact).collect();
+fn explain(difference: Difference, first: &Received, entries: &[Entry]) -> Option<&'static KnownFault> {
+    let before: Vec<&Fact> =
+        entries.iter().take_while(|entry| entry.round <= first.round).map(|entry| &entry.fact).collect();
     let since_click = &before[before.iter().position(|fact| matches!(fact, Fact::Reply(Click(..), _)))?..];
     let is_unsaved = |fact: &&Fact| matches!(fact, Fact::Reply(Click(_, _, Response::TakeBack), reply) if reply.starts_with("Failed"));
     let has_restart = since_click.iter().any(|fact| matches!(fact, Fact::Step(Reload | Restart { .. })));
     let has_clock_step = before.iter().any(|fact| matches!(fact, Fact::Step(SetClock(_))));
+    let acknowledges =
+        |call: &Call| call.issue().acknowledgement().is_some() && first.alert.starts_with(kind(call.issue()));
+    let was_acknowledged = before.iter().any(|fact| matches!(fact, Fact::Call(_, call) if acknowledges(call)));
     match difference {
-        _ if since_click.iter().any(is_unsaved) => Some(&UNSAVED_TAKE_BACK),
+        _ if was_acknowledged && since_click.iter().any(is_unsaved) => Some(&UNSAVED_TAKE_BACK),
         Difference::WorstState => Some(&WORST_STATE),
         Difference::TextOrTime | Difference::Edit if has_clock_step => Some(&CLOCK_STEP),
-        _ if has_clock_step && has_restart => Some(&CLOCK_STEP),
+        _ if was_acknowledged && has_clock_step && has_restart => Some(&CLOCK_STEP),
         Difference::TextOrTime | Difference::Edit if has_restart => Some(&EARLIER_EDIT),
         _ => None,
     }
@@ -146,6 +150,6 @@ fn received(entries: &[Entry], destinations: usize) -> Vec<Received> {
             all.push(Received { round, destination, alert: name(issue), is_edit, content });
         }
     }
-    all.sort_by(|one, other| one.place().cmp(&other.place()));
+    all.sort_by(|one, other| one.position().cmp(&other.position()));
     all
 }

@@ -85,7 +85,7 @@ const MUTED_ALERT: KnownFault = KnownFault {
 #[derive(Default)]
 pub(super) struct Excuses {
     /// The rejected episodes for which the router may lack the proof, until the service accepts the next alert.
-    unproven: BTreeMap<EpisodeId, &'static KnownFault>,
+    faults: BTreeMap<EpisodeId, &'static KnownFault>,
     /// Those whose plain text has not been sent yet.
     before_plain: BTreeSet<EpisodeId>,
     /// Those that were not tried again since the last accepted alert.
@@ -109,11 +109,11 @@ impl Excuses {
         match fact {
             Fact::Call(_, call) => self.call(call, *round, rule),
             Fact::Step(Reload | Restart { .. }) => {
-                self.unproven.extend(self.not_retried.iter().map(|episode| (*episode, &FORGOTTEN_ALERT)));
+                self.faults.extend(self.not_retried.iter().map(|episode| (*episode, &FORGOTTEN_ALERT)));
                 self.not_resumed = rule.rejected.keys().copied().collect();
             }
-            Fact::Step(Raise((kind, _), Some(Critical))) => self.news(kind),
-            Fact::Opened(name) => self.news(name),
+            Fact::Step(Raise((kind, _), Some(Critical))) => self.add_member(kind),
+            Fact::Opened(name) => self.add_member(name),
             Fact::Closed(name) => self.ended.extend(of_kind(&self.rejected, name).map(|issue| issue.episode)),
             Fact::Step(Click(_, _, Mute)) => {
                 self.muted_until = round + MUTE;
@@ -133,8 +133,8 @@ impl Excuses {
                 self.passed = rule.rejected.keys().copied().collect();
                 if needs_attention(issue) {
                     self.not_retried = self.passed.clone();
-                    self.unproven = self.before_plain.iter().map(|episode| (*episode, &CONCURRENT_ALERT)).collect();
-                    self.unproven.extend(self.not_resumed.iter().map(|episode| (*episode, &FORGOTTEN_ALERT)));
+                    self.faults = self.before_plain.iter().map(|episode| (*episode, &CONCURRENT_ALERT)).collect();
+                    self.faults.extend(self.not_resumed.iter().map(|episode| (*episode, &FORGOTTEN_ALERT)));
                 }
             }
             Answer::Rejected if issue.is_plain() => _ = self.before_plain.remove(&episode),
@@ -150,9 +150,10 @@ impl Excuses {
         }
     }
 
-    fn news(&mut self, name: &str) {
+    /// Records that an issue may have joined a rejected group, or has risen in one.
+    fn add_member(&mut self, name: &str) {
         let groups = of_kind(&self.rejected, name).filter(|issue| issue.key.group().is_some());
-        self.unproven.extend(groups.map(|group| (group.episode, &UNSENT_MEMBER)));
+        self.faults.extend(groups.map(|group| (group.episode, &UNSENT_MEMBER)));
     }
 
     fn has_two_episodes(&self) -> bool {
@@ -171,7 +172,7 @@ impl Excuses {
             (true, _) => None,
             (false, _) if !self.muted.is_empty() => Some(&MUTED_ALERT),
             (false, _) if self.has_two_episodes() => Some(&WAITING_CLOSE),
-            (false, _) => rule.rejected.keys().find_map(|episode| self.unproven.get(episode).copied()),
+            (false, _) => rule.rejected.keys().find_map(|episode| self.faults.get(episode).copied()),
         }
     }
 }
