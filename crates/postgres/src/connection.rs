@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, try_join3};
+use futures_util::future::{BoxFuture, join3};
 use tidegate_base::Secret;
 use tidegate_base::renewal::LastGood;
 use tidegate_store::{StoreError, StoreErrorKind};
@@ -119,10 +119,14 @@ impl Session {
         limit: Duration,
     ) -> Result<Vec<Row>, Failure> {
         let statement = format!("{LABEL} {statement}");
-        // Each request is sent when it is first polled, so they arrive in this order.
-        let requests = try_join3(self.begin(limit), self.client.query_typed(&statement, parameters), self.commit());
-        let ((), rows, ()) = Failure::limit(limit, requests).await?;
-        Ok(rows)
+        // Each request is sent when it is first polled, so they arrive in this order. `try_join3` would skip the commit if the
+        // statement's error arrives first, and leave the session in an aborted transaction.
+        let requests = async {
+            let (began, rows, committed) =
+                join3(self.begin(limit), self.client.query_typed(&statement, parameters), self.commit()).await;
+            began.and(rows).and_then(|rows| committed.map(|()| rows))
+        };
+        Failure::limit(limit, requests).await
     }
 
     /// Runs statements without parameters as one request, and so one transaction.
