@@ -17,14 +17,14 @@ pub(super) fn drop_needless(issue: &IssueKey, timing: &Timing, outbox: &mut Outb
 }
 
 /// Drops an issue that waits for its first message, so that its close is not sent either.
-pub(crate) fn drop_unsent(issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+pub(super) fn drop_unsent(issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
     if let Some(episode) = find_unsent(issue, outbox).map(|unsent| unsent.episode) {
         outbox.drop_episode(issue, episode, now);
     }
 }
 
 /// Returns the latest event of an open issue that waits for its first message.
-pub(crate) fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'a IssueEvent> {
+pub(super) fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'a IssueEvent> {
     outbox.episodes(issue).last()?.unsent()
 }
 

@@ -110,18 +110,11 @@ impl Singles {
         }
     }
 
-    /// Sets whether a mute or an inhibition holds an issue.
-    fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
-        let Some(single) = self.all.get_mut(issue) else { return };
-        single.placement.is_held = has_hold;
-        self.update_hold(issue, outbox, now);
-        self.decide(issue, outbox, now);
-    }
-
     /// Ends the hold of a duplicate if no other alert covers it any more.
     pub(super) fn check_duplicate(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
-        if let Some(single) = self.all.get(issue).filter(|single| single.duplicate != Duplicate::No) {
-            self.set_hold(issue, single.placement.is_held, outbox, now);
+        if self.all.get(issue).is_some_and(|single| single.duplicate != Duplicate::No) {
+            self.update_hold(issue, outbox, now);
+            self.decide(issue, outbox, now);
         }
     }
 
