@@ -1,10 +1,10 @@
 //! Mutes, which delay alerts.
 
 mod dates;
+mod episodes;
 mod matcher;
 mod request;
 mod silence;
-mod streams;
 mod window;
 
 use std::time::Duration;
@@ -125,8 +125,7 @@ impl Mute {
         duration: Option<Duration>,
         now: DateTime<Utc>,
     ) -> Self {
-        let mut matcher = MuteMatcher::new();
-        matcher.episodes = members.iter().map(|member| member.episode).collect();
+        let mut matcher = MuteMatcher::new().with_episodes(members.iter().map(|one| (one.episode, one.severity)));
         if let Some(issue) = members.first().filter(|_| matcher.episodes.len() == 1) {
             // These only name the issue in the list of mutes.
             matcher = matcher.with_kind(issue.key.kind().clone()).with_resource(issue.key.resource().clone());

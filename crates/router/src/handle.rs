@@ -10,7 +10,7 @@ use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use crate::engine::{AcknowledgementChange, Episodes, Scope, SourceState};
+use crate::engine::{AcknowledgementChange, Episodes, SourceState};
 use crate::intake_queue::IntakeQueue;
 use crate::listener_task::{ConnectionKey, Target};
 use crate::{
@@ -117,7 +117,8 @@ pub(crate) struct EpisodeMute {
     pub(crate) episode: EpisodeId,
     pub(crate) duration: Option<Duration>,
     pub(crate) author: String,
-    pub(crate) scope: Scope,
+    /// The destination in which a person has requested it.
+    pub(crate) origin: Option<Name>,
     /// The isolated tenant to which it is limited.
     pub(crate) tenant: Option<Name>,
 }

@@ -12,7 +12,7 @@ use tidegate_sink::{Listener, OpenAlert, Reply, Responder, Response, ResponseAct
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::engine::{AcknowledgementChange, Scope};
+use crate::engine::AcknowledgementChange;
 use crate::guard::guarded;
 use crate::handle::{EpisodeMute, Request};
 use crate::lease::LeaseWatch;
@@ -117,8 +117,8 @@ impl ListenerTask {
     }
 
     async fn mute(&self, target: Target, duration: Option<Duration>, author: String) -> Result<(), RouterError> {
-        let mute =
-            EpisodeMute { episode: target.episode, duration, author, scope: Scope::Shown, tenant: target.tenant };
+        let origin = Some(target.alert.destination);
+        let mute = EpisodeMute { episode: target.episode, duration, author, origin, tenant: target.tenant };
         self.handle.ask(|reply| Request::MuteEpisode(mute, reply)).await?
     }
 

@@ -134,19 +134,27 @@ fn muted(issue: &IssueEvent, mute: &Mute, ended_by: Option<&str>) -> Vec<StoryEn
     // Mutes apply to the members of a group, never to the group.
     if !mute.overlaps(issue)
         || issue.key.origin() == Origin::Group
-        || !mute.matcher.holds_episode(issue, &issue.label_view(), None)
+        || !mute.matcher.has_held(issue, &issue.label_view())
     {
         return Vec::new();
     }
     let entry = |kind, at| StoryEntry { integration: mute.matcher.integration.clone(), ..StoryEntry::new(kind, at) };
+    let risen_at = mute.matcher.risen_at(issue.episode);
     let mut entries = vec![StoryEntry {
         author: mute.author.clone(),
         note: mute.reason.clone(),
-        until: (ended_by.is_none() && !mute.is_until_resolved()).then_some(mute.end),
+        until: (ended_by.is_none() && risen_at.is_none() && !mute.is_until_resolved()).then_some(mute.end),
         ..entry(StoryKind::Muted, mute.start.max(issue.opened_at))
     }];
-    let end = |author: &str| StoryEntry { author: author.to_owned(), ..entry(StoryKind::Unmuted, mute.end) };
-    entries.extend(ended_by.filter(|_| is_open_at(mute.end)).map(end));
+    entries.extend(match (risen_at, ended_by) {
+        (Some(at), _) => {
+            Some(StoryEntry { note: "the severity has risen".to_owned(), ..entry(StoryKind::Unmuted, at) })
+        }
+        (None, Some(author)) if is_open_at(mute.end) => {
+            Some(StoryEntry { author: author.to_owned(), ..entry(StoryKind::Unmuted, mute.end) })
+        }
+        (None, _) => None,
+    });
     entries
 }
 

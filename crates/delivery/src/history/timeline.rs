@@ -195,7 +195,7 @@ async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Res
     let mut labels: Option<Vec<Labels>> = None;
     for (mute, ended_by) in mutes.chain(active.iter().map(|mute| (mute, None))) {
         let labels = labels.get_or_insert_with(|| issues.iter().map(IssueEvent::label_view).collect());
-        let holds = |(issue, labels)| mute.overlaps(issue) && mute.matcher.holds_episode(issue, labels, None);
+        let holds = |(issue, labels)| mute.overlaps(issue) && mute.matcher.has_held(issue, labels);
         if is_of_cluster(&mute.matcher.resource) || issues.iter().zip(&*labels).any(holds) {
             entries.extend(muted(mute, ended_by));
         }

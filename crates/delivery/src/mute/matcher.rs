@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, configured_resource, is_same_node, node_names};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource, Severity};
 
 use crate::{
     ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matcher, MatcherError, Matchers, Operator, SINK_UNAVAILABLE,
@@ -38,12 +39,16 @@ pub struct MuteMatcher {
     /// Whether `labels` can match tidegate's own issues too. A silence of Alertmanager's API covers only alerts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub own_issues: bool,
-    /// The episodes. The router ends the mute once all of them are resolved.
+    /// The episodes. The router ends the mute once all of them are resolved. Set them with [`with_episodes`](Self::with_episodes),
+    /// so that a higher severity ends it too.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub episodes: BTreeSet<EpisodeId>,
-    /// The streams that a muted alert lists, each with the highest severity that stays muted.
+    /// The highest severity that stays muted, for each episode that has one.
+    #[serde(default, rename = "listed", skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) severities: BTreeMap<EpisodeId, Severity>,
+    /// When the mute has ended for the episodes that rose above that severity.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) listed: BTreeMap<EpisodeId, tidegate_event::Severity>,
+    pub(super) risen: BTreeMap<EpisodeId, DateTime<Utc>>,
 }
 
 impl MuteMatcher {
@@ -79,6 +84,14 @@ impl MuteMatcher {
     /// Sets the integration.
     pub fn with_integration(mut self, integration: impl Into<Name>) -> Self {
         self.integration = Some(integration.into());
+        self
+    }
+
+    /// Sets the episodes, each with the severity that the person has seen. The mute ends for one that rises above it.
+    pub fn with_episodes(mut self, episodes: impl IntoIterator<Item = (EpisodeId, Severity)>) -> Self {
+        self.severities = episodes.into_iter().collect();
+        self.episodes = self.severities.keys().copied().collect();
+        self.risen.clear();
         self
     }
 
@@ -142,6 +155,11 @@ impl MuteMatcher {
             return self.holds(&issue.key, labels, integration);
         }
         self.has_episode(issue) && self.matches_criteria(&issue.key, labels, integration)
+    }
+
+    /// Returns whether it holds an episode for any integration, or did so until the severity rose.
+    pub(crate) fn has_held(&self, issue: &IssueEvent, labels: &Labels) -> bool {
+        self.risen.contains_key(&issue.episode) || self.holds_episode(issue, labels, None)
     }
 
     fn matches_criteria(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {

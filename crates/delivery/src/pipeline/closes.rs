@@ -24,7 +24,7 @@ pub(super) fn drop_unsent(issue: &IssueKey, outbox: &mut Outbox, now: DateTime<U
 }
 
 /// Returns the latest event of an open issue that waits for its first message.
-pub(super) fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'a IssueEvent> {
+fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'a IssueEvent> {
     outbox.episodes(issue).last()?.unsent()
 }
 

@@ -41,7 +41,7 @@ use tidegate_event::{
 };
 use tidegate_store::{Change, StateStore};
 
-pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
+pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes};
 use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;

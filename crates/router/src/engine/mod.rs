@@ -54,7 +54,7 @@ use self::freezes::Freezes;
 use self::history::History;
 use self::integrations::{Finished, Integrations, Surroundings};
 use self::issue_counts::IssueCounts;
-pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
+pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, alert_size};
 use self::issues::{Configured, Issues};
 use self::listeners::Listeners;
 use self::mutes::Mutes;
@@ -370,8 +370,10 @@ impl Engine {
         self.follow_clock();
         let now = self.clocks.steady.now();
         let date = self.clocks.machine.now();
-        // First, so that the pipeline has seen each close while its mute or a tenant's acknowledgement was in effect.
-        self.mutes.end_resolved(self.issues.ledger(), date);
+        // First, so that the pipeline has seen each close and rise while its mute or a tenant's acknowledgement was in effect.
+        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
+        let risen = self.mutes.follow_episodes(self.issues.ledger(), is_changing, date);
+        self.storage.add_later(risen);
         self.integrations.expire_tenants(self.issues.ledger(), self.is_takeover, date);
         if self.lease.is_required()
             && let Some(frozen_at) = self.freezes.tick(now)

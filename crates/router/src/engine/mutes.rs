@@ -1,12 +1,13 @@
 //! The mutes, the maintenance windows and the expired silences.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{mute_ended, mute_started};
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, IssueEvent, Name};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Severity};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use crate::handle::{EpisodeMute, MuteChange};
@@ -30,7 +31,7 @@ pub(super) struct Mutes {
     expired_bytes: usize,
     /// The people who have ended mutes since the last check, by the ID of the mute.
     enders: HashMap<Name, String>,
-    /// Whether no issue has closed and no mute was added since the last `end_resolved`, which reads all open issues.
+    /// Whether no open issue has changed and no mute was added since the last `follow_episodes`, which reads all open issues.
     is_checked: bool,
 }
 
@@ -131,7 +132,7 @@ impl Mutes {
     ) -> Result<MuteChange, RouterError> {
         // The members that an earlier mute of a group holds are no longer firing.
         let earlier = self.saved.get(&request.id());
-        let is_muted = |issue: &&IssueEvent| earlier.is_some_and(|mute| mute.matcher.episodes.contains(&issue.episode));
+        let is_muted = |issue: &&IssueEvent| earlier.is_some_and(|mute| mute.matcher.has_episode(issue));
         let mut members: Vec<IssueEvent> = ledger.open().filter(is_muted).cloned().collect();
         match firing {
             Ok(firing) => members.extend(firing),
@@ -175,7 +176,7 @@ impl Mutes {
     fn add(&mut self, mute: Mute) -> Vec<Change> {
         let changes = self.forget_id(&mute.id).into_iter().collect();
         self.saved.insert(mute.id.clone(), mute);
-        // Its episodes may have closed during the save.
+        // Its episodes may have closed or risen during the save.
         self.is_checked = false;
         changes
     }
@@ -211,23 +212,38 @@ impl Mutes {
         &self.active
     }
 
-    /// Records an event. A close may end the mute of its episode.
+    /// Records an event. A close or a higher severity may end the mute of its episode.
     pub(super) fn observe(&mut self, event: &IssueEvent) {
-        self.is_checked &= !event.is_closed();
+        self.is_checked &= event.sequence == 1 && !event.is_closed();
     }
 
-    /// Ends the mutes whose episodes are all resolved. The next [`check`](Self::check) removes them.
-    pub(super) fn end_resolved(&mut self, ledger: &Ledger, now: DateTime<Utc>) {
+    /// Ends each mute for its episodes that have risen, and entirely if none is left. Returns the changes to save.
+    ///
+    /// The next [`check`](Self::check) removes the mutes that have ended.
+    pub(super) fn follow_episodes(
+        &mut self,
+        ledger: &Ledger,
+        is_changing: impl Fn(&Name) -> bool,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let mut changes = Vec::new();
         if std::mem::replace(&mut self.is_checked, true) {
-            return;
+            return changes;
         }
-        let mut open: Option<HashSet<EpisodeId>> = None;
+        let open: LazyCell<HashMap<EpisodeId, Severity>, _> =
+            LazyCell::new(|| ledger.open().map(|issue| (issue.episode, issue.severity)).collect());
         for mute in self.saved.values_mut().filter(|mute| !mute.matcher.episodes.is_empty()) {
-            let open = open.get_or_insert_with(|| ledger.open().map(|issue| issue.episode).collect());
-            if !mute.matcher.episodes.iter().any(|episode| open.contains(episode)) {
+            let has_risen = mute.matcher.end_risen(|episode| open.get(&episode).copied(), now);
+            let is_muted =
+                |episode: &EpisodeId| open.contains_key(episode) && mute.matcher.risen_at(*episode).is_none();
+            if !mute.matcher.episodes.iter().any(is_muted) {
                 mute.end = mute.end.min(now);
             }
+            if has_risen && !is_changing(&mute.id) {
+                changes.push(mute.save());
+            }
         }
+        changes
     }
 
     /// Ends the mutes that can only match one cluster. The next [`check`](Self::check) removes them.

@@ -152,7 +152,7 @@ impl Engine {
 
     fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
         let ledger = self.issues.ledger();
-        let firing = self.integrations.issues_of(request.episode, request.scope, ledger);
+        let firing = self.integrations.select_to_mute(request.episode, request.origin.as_ref(), ledger);
         let change = self.mutes.of_episode(request, firing, ledger, self.clocks.machine.now())?;
         self.change_mute(change)
     }

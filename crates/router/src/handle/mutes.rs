@@ -8,7 +8,6 @@ use tidegate_event::{EpisodeId, Name, text};
 use super::{Command, EpisodeMute, Handle, MuteChange, Request};
 #[cfg(doc)]
 use crate::RouterErrorKind;
-use crate::engine::Scope;
 use crate::{Mute, MuteWindow, RouterError};
 
 /// # Mute alerts
@@ -24,9 +23,10 @@ impl Handle {
     }
 
     /// Mutes one episode in all integrations, for a `duration` or else until it is resolved. For a group, it mutes the
-    /// present members, and for a stopped service its stalled subscriptions. The next episode and new members are sent; a higher severity is not.
+    /// present members, and for a stopped service its stalled subscriptions. The next episode and new members are sent.
     ///
-    /// The mute has the ID `episode-EPISODE`, so another call replaces it. It ends early once its issues are resolved.
+    /// The mute has the ID `episode-EPISODE`, so another call replaces it. It ends for an issue whose severity rises, and
+    /// once all its issues are resolved.
     ///
     /// # Errors
     /// When the episode is not open ([`RouterErrorKind::NotFound`]), and like [`mute`](Self::mute).
@@ -36,7 +36,7 @@ impl Handle {
         duration: Option<Duration>,
         author: impl Into<String> + Send,
     ) -> Result<(), RouterError> {
-        let mute = EpisodeMute { episode, duration, author: author.into(), scope: Scope::Firing, tenant: None };
+        let mute = EpisodeMute { episode, duration, author: author.into(), origin: None, tenant: None };
         self.ask(|reply| Request::MuteEpisode(mute, reply)).await?
     }
 

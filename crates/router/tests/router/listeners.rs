@@ -416,6 +416,21 @@ async fn a_click_does_not_cover_a_member_that_the_destination_lacks() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_click_does_not_mute_a_severity_that_the_destination_lacks() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let router = run(world.router().with_integration(integration("ops", &ops))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    ops.sink.always(crate::mock_sink::Response::Hang);
+    router.publish(world.level("a", 0.99)).await;
+    wait(1).await;
+    let reply = ops.click(ops.episode(), ResponseAction::MuteUntilResolved).await;
+    assert!(matches!(&reply, Reply::Refused(why) if why.contains("risen from warning to critical")), "{reply:?}");
+    assert_eq!(mutes(&router).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_mute_ends_after_a_restart_if_its_episode_has_closed_just_before() {
     let world = World::new();
     let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");

@@ -39,6 +39,7 @@ mod measuring;
 mod messages;
 mod mistakes;
 mod mock_sink;
+mod muted_rises;
 mod mutes;
 mod observability;
 mod outages;

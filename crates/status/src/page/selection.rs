@@ -161,11 +161,10 @@ pub(super) async fn mute(State(monitor): Shared, body: Body) -> Html {
     let snapshot = monitor.snapshot().await?;
     let episodes = std::mem::take(&mut form.episodes);
     let find_open = async move |_| {
-        let episodes: BTreeSet<_> = episodes.into_iter().map(|(episode, _)| episode).collect();
-        let issues: Vec<_> = snapshot.issues.iter().filter(|issue| episodes.contains(&issue.episode)).collect();
+        let seen: BTreeSet<_> = episodes.iter().map(|(episode, _)| *episode).collect();
+        let issues: Vec<_> = snapshot.issues.iter().filter(|issue| seen.contains(&issue.episode)).collect();
         // The criteria only name the issues in the list of mutes.
-        let mut matcher = shared_criteria(&issues);
-        matcher.episodes = episodes;
+        let matcher = shared_criteria(&issues).with_episodes(episodes);
         Ok((!issues.is_empty()).then_some(matcher))
     };
     let matcher = monitor.read(find_open).await?;

@@ -70,11 +70,14 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
         return Err(NO_MATCH.to_owned());
     }
     let issues = selection::to_change(handle, found, words, all).await?;
-    mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
+    mute.matcher = mute.matcher.with_episodes(issues.iter().map(|issue| (issue.episode, issue.severity)));
     mute.matcher.add_listed_streams(&Vec::from_iter(open), &Vec::from_iter(&tools.integrations));
     let issues: Vec<_> = open.iter().filter(|issue| mute.matcher.episodes.contains(&issue.episode)).collect();
     let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
-    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(open)).await?))
+    Ok(format!(
+        "{titles}Later issues and higher severities are not muted; for that, use --match.\n{}",
+        add(tools, mute, Some(open)).await?
+    ))
 }
 
 /// Adds a mute. `open`: the open issues, if the caller has them already.

@@ -7,7 +7,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Severity};
 use tidegate_sink::OpenAlert;
 
 use super::Integrations;
-use crate::engine::issues::{Episodes, Scope};
+use crate::engine::issues::Episodes;
 use crate::engine::services::is_stream;
 use crate::{RouterError, RouterErrorKind};
 
@@ -21,15 +21,9 @@ impl Integrations {
     ) -> Result<Vec<IssueEvent>, RouterError> {
         match episodes {
             Episodes::One(episode, seen) => {
-                let issues = self.issues_of(*episode, origin.map_or(Scope::Firing, |_| Scope::Shown), ledger)?;
-                let single = issues.first().filter(|_| origin.is_some() && !self.is_open_group(*episode));
-                let shown = origin.zip(single).and_then(|(origin, issue)| self.shown_severity(origin, &issue.key));
-                let seen = shown.map_or(*seen, |shown| shown.min(*seen));
-                let highest = issues.iter().map(|issue| issue.severity).max();
-                let Some(risen) = highest.filter(|highest| *highest > seen) else { return Ok(issues) };
-                let context = format!(
-                    "nothing was acknowledged: the severity has risen from {seen} to {risen}; check the issue again"
-                );
+                let issues = self.issues_of(*episode, origin, ledger)?;
+                let Some(rise) = self.unseen_rise(&issues, *episode, *seen, origin) else { return Ok(issues) };
+                let context = format!("nothing was acknowledged: {rise}");
                 Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context))
             }
             Episodes::Many(seen) => {
@@ -40,11 +34,43 @@ impl Integrations {
         }
     }
 
-    /// Returns the open issues that an episode stands for: its issue, or members of its group.
-    pub(in crate::engine) fn issues_of(
+    /// Returns the open issues that the mute of an episode applies to. `origin`: the destination in which it was requested.
+    pub(in crate::engine) fn select_to_mute(
         &self,
         episode: EpisodeId,
-        scope: Scope,
+        origin: Option<&Name>,
+        ledger: &Ledger,
+    ) -> Result<Vec<IssueEvent>, RouterError> {
+        let issues = self.issues_of(episode, origin, ledger)?;
+        match self.unseen_rise(&issues, episode, Severity::Critical, origin) {
+            Some(rise) => Err(RouterError::new(RouterErrorKind::InvalidMute, rise)),
+            None => Ok(issues),
+        }
+    }
+
+    /// Describes the rise, if the `issues` of an episode are more severe than the person has `seen`, or than `origin` shows.
+    fn unseen_rise(
+        &self,
+        issues: &[IssueEvent],
+        episode: EpisodeId,
+        seen: Severity,
+        origin: Option<&Name>,
+    ) -> Option<String> {
+        let shown = match (origin, issues.first()) {
+            (Some(origin), Some(issue)) if !self.is_open_group(episode) => self.shown_severity(origin, &issue.key),
+            _ => None,
+        };
+        let seen = shown.map_or(seen, |shown| shown.min(seen));
+        let risen = issues.iter().map(|issue| issue.severity).max().filter(|highest| *highest > seen)?;
+        Some(format!("the severity has risen from {seen} to {risen}; check the issue again"))
+    }
+
+    /// Returns the open issues that an episode stands for: its issue, or members of its group. A person who responds in the
+    /// destination `origin` has seen only the members that it shows.
+    fn issues_of(
+        &self,
+        episode: EpisodeId,
+        origin: Option<&Name>,
         ledger: &Ledger,
     ) -> Result<Vec<IssueEvent>, RouterError> {
         let continued = || self.all.values().find_map(|state| state.alerts.continuation(episode));
@@ -52,9 +78,9 @@ impl Integrations {
         if let Some(issue) = find(episode).or_else(|| find(continued()?)) {
             return Ok(vec![issue.clone()]);
         }
-        let members: Vec<IssueEvent> = match scope {
-            Scope::Firing => self.firing_members(episode, ledger).cloned().collect(),
-            Scope::Shown => self.shown_members(episode, ledger).cloned().collect(),
+        let members: Vec<IssueEvent> = match origin {
+            None => self.firing_members(episode, ledger).cloned().collect(),
+            Some(_) => self.shown_members(episode, ledger).cloned().collect(),
         };
         if members.is_empty() {
             let context = if self.is_open_group(episode) {

@@ -34,14 +34,6 @@ pub(crate) enum Episodes {
     Many(BTreeMap<EpisodeId, Severity>),
 }
 
-/// The members of a group that a request applies to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scope {
-    Firing,
-    /// Only those that the destination shows. The person who responds there has not seen the others.
-    Shown,
-}
-
 impl AcknowledgementChange {
     /// Returns the destination in which an acknowledgement was given.
     pub(in crate::engine) fn origin(&self) -> Option<&Name> {
