@@ -15,6 +15,9 @@ use crate::{Timing, later};
 /// The shortest time between two pages of a group for the rises of its members. By default, it applies to a new critical one too.
 const RISE_INTERVAL: Duration = Duration::from_mins(1);
 
+/// The time from the last notification of a digest until the first correction of its count. Each further wait is twice as long.
+const FIRST_CORRECTION: Duration = Duration::from_mins(1);
+
 /// The present state of an issue or a group.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Situation {
@@ -47,6 +50,8 @@ pub(super) enum News {
         is_critical: bool,
         /// The latest time for its message, so that it comes before the next step.
         deadline: Option<DateTime<Utc>>,
+        /// Whether the destination shows a count that is too low.
+        is_miscounted: bool,
     },
     /// A member is more severe than the destination shows.
     Rise,
@@ -119,7 +124,11 @@ pub(super) fn decide(
             let Decision { purpose, at } = announce(news, received, timing, limits, now);
             // An edit would list the member, and then it would not be new any more.
             let at = if acknowledgement == received.acknowledgement { at } else { now };
-            due(purpose, reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at)))
+            let at = reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at));
+            match correction_due(news, received, now) {
+                Some(correction) if correction.max(now) < at => due(Purpose::Edit, correction),
+                _ => due(purpose, at),
+            }
         }
         // Any event would end the acknowledgement at a pager, which pages. That waits until the problem returns.
         (Some(received), Situation::Open { needs_attention: false, acknowledgement: None, .. })
@@ -160,7 +169,7 @@ pub(super) fn decide(
 /// Returns the message about a change of the members.
 fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
     let next_rise = received.raised_at.map_or(now, |at| after(at, RISE_INTERVAL, now));
-    let News::Member { is_critical, deadline } = news else {
+    let News::Member { is_critical, deadline, .. } = news else {
         return Decision { purpose: Purpose::RaiseMember, at: next_rise };
     };
     let interval = if is_critical { limits.critical_interval } else { limits.update_interval };
@@ -170,6 +179,13 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
     let (purpose, at) =
         if must_page { (Purpose::RaiseMember, at.max(next_rise)) } else { (Purpose::AnnounceMember, at) };
     Decision { purpose, at: by_deadline(at, deadline) }
+}
+
+/// Returns when an edit corrects the count of a digest. Its new members are still announced at their time.
+fn correction_due(news: News, received: Received, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+    let News::Member { is_miscounted: true, .. } = news else { return None };
+    let waited = (received.at - received.notified_at).to_std().unwrap_or_default();
+    Some(after(received.at, waited.saturating_add(FIRST_CORRECTION), now))
 }
 
 /// Returns when the next reminder is due; `None` if there is none. The end of an acknowledgement causes one at once.

@@ -6,6 +6,7 @@
 //! A group belongs to the lane that has its episode, so it follows a renamed integration.
 
 mod handover;
+mod news;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +14,11 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{Addressee, ProblemTimes, map_times, saved, set_times, set_within_limit};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
 
-use super::decide::{
-    Decision, News, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due,
-};
+use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};
 use super::ends::Ends;
-use super::group_text::Capacity;
+use super::group_text::Form;
 use super::listings::Listings;
 use super::members::{Members, Response};
 use super::thread::{Placement, Sending, Thread, advance};
@@ -42,8 +41,7 @@ pub(super) struct Group {
     pub(super) ends: Ends,
     /// The latest member with the channel or the responders of the group, if a template selects them.
     addressee: Option<Arc<Addressee>>,
-    /// Whether the destination tracks each member.
-    pub(super) is_whole: bool,
+    pub(super) form: Form,
     /// The time of the next message, unless that is due already.
     pub(super) due: Option<Due>,
     /// The earliest time for the first message. It is too early if that member has left.
@@ -68,7 +66,7 @@ impl Group {
             last: None,
             ends: Ends::default(),
             addressee: None,
-            is_whole: false,
+            form: Form::default(),
             due: None,
             first_due: None,
             has_changed: false,
@@ -152,8 +150,8 @@ impl Group {
             last_at.get_or_insert(closed_at(issue));
         }
         let is_due = is_listed || (!is_held && was_due(issue, &self.timing));
-        let is_shown = is_due && (self.timing.send_resolved || !self.is_whole);
-        self.ends.add(issue, is_shown.then_some(Capacity::new(self.is_whole).ended), last_at);
+        let is_shown = is_due && (self.timing.send_resolved || !self.form.is_whole);
+        self.ends.add(issue, is_shown.then_some(self.form.capacity().ended), last_at);
     }
 
     /// Lets a group whose other members are held close, if one has ended in this run or since the last accepted event.
@@ -187,7 +185,8 @@ impl Group {
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) -> Option<DateTime<Utc>> {
-        if !self.is_pending(outbox) && !self.is_rejected(outbox) {
+        self.end_needless_announcement(outbox);
+        if !self.is_pending(outbox) && !self.is_rejected(outbox) && self.announced(outbox).is_none() {
             self.listings.confirm(&mut effects.changes);
         }
         self.follow_clock(outbox.clock_offset);
@@ -262,28 +261,18 @@ impl Group {
         if self.last.is_none() && self.first_due.is_none_or(|due| due <= now) {
             self.first_due = self.members.firing().map(|member| first_due(member, &self.timing, now)).min();
         }
-        let received = self.received_sequence(outbox);
-        let deadline = self.members.deadline(|member| self.listings.lists(member, received));
+        let announced = self.announced(outbox).unwrap_or_else(|| self.received_sequence(outbox));
+        let deadline = self.members.deadline(|member| self.listings.lists(member, announced));
         Situation::Open {
             severity,
             first_due: by_deadline(self.first_due.filter(|_| self.last.is_none()).unwrap_or(now), deadline),
-            news: self.news(received, deadline),
+            news: self.news(outbox, deadline),
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovered: self.members.are_recovered(),
             circumstances: self.members.circumstances(),
             needs_attention: self.members.need_attention(),
         }
-    }
-
-    /// Returns how the firing members differ from the event `received`.
-    fn news(&self, received: u32, deadline: Option<DateTime<Utc>>) -> Option<News> {
-        if self.listings.has_rise(&self.members, received) {
-            return Some(News::Rise);
-        }
-        let mut new = self.listings.new_members(&self.members, received).peekable();
-        new.peek()?;
-        Some(News::Member { is_critical: new.any(|member| member.severity == Severity::Critical), deadline })
     }
 
     /// Returns the response to the members of the last event, which are all held.
@@ -311,15 +300,15 @@ impl Group {
         self.first_due = None;
     }
 
-    /// Returns whether a member has joined or risen since the last event.
-    fn has_unlisted_news(&self) -> bool {
-        let latest = self.last.as_ref().map_or(0, |last| last.sequence);
-        self.listings.new_members(&self.members, latest).next().is_some()
-            || self.listings.has_rise(&self.members, latest)
-    }
-
-    /// Creates the next event, unless the last one has the same content. Returns whether there is a new one.
-    fn write_event(&mut self, random: &mut Random, accepted: u32, now: DateTime<Utc>, effects: &mut Effects) -> bool {
+    /// Creates the next event, unless the last one has the same content and there is no news. Returns whether there is a new one.
+    fn write_event(
+        &mut self,
+        random: &mut Random,
+        accepted: u32,
+        has_news: bool,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> bool {
         self.has_changed = false;
         let event = self.next_event(random, now);
         let is_same = |last: &IssueEvent| {
@@ -331,7 +320,7 @@ impl Group {
                 && last.key.group().is_none_or(|content| Some(content) == event.key.group())
         };
         // A member can join or rise beyond the end of the list.
-        if self.last.as_ref().is_some_and(is_same) && !self.has_unlisted_news() {
+        if self.last.as_ref().is_some_and(is_same) && !has_news {
             return false;
         }
         self.ends.set_moved(false);
@@ -343,8 +332,7 @@ impl Group {
 
     fn next_event(&mut self, random: &mut Random, now: DateTime<Utc>) -> IssueEvent {
         let now = time::truncate(now + self.clock_offset);
-        let capacity = Capacity::new(self.is_whole);
-        let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
+        let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), self.form);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
         let key = self.members.circumstances().apply(Addressee::attach(self.addressee.clone(), content.key));
         let event = IssueEvent::new(key, episode, content.severity, content.summary, now);
@@ -391,7 +379,7 @@ impl Group {
     fn close(&mut self, outbox: &mut Outbox, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
         // Only the ends of these members have arrived. The outbox makes one resolved message of both events.
         if self.last.is_none() && !self.ends.alerts.is_empty() {
-            self.write_event(random, 0, now, effects);
+            self.write_event(random, 0, false, now, effects);
             self.queue(Purpose::Open, outbox, now);
         }
         if let Some(closed) = self.closing(random, now, effects) {
@@ -459,8 +447,13 @@ impl Thread for GroupThread<'_> {
         let has_news = group.has_unlisted_news();
         let is_delivered = group.is_delivered(outbox);
         let follows_rejection = group.is_rejected(outbox) && !group.is_pending(outbox);
-        let is_new =
-            group.write_event(random, group.progress(outbox).map_or(0, Progress::accepted_sequence), now, effects);
+        let accepted = group.progress(outbox).map_or(0, Progress::accepted_sequence);
+        // The announcement needs another delivery ID than the edit that has listed its members.
+        let announces_listed = decision.purpose.notifies() && is_delivered && group.announced(outbox).is_some();
+        if decision.purpose == Purpose::Edit && has_news {
+            group.postpone_announcement(outbox);
+        }
+        let is_new = group.write_event(random, accepted, has_news || announces_listed, now, effects);
         if has_news && let Some(last) = &group.last {
             outbox.record_news(last, now);
         }

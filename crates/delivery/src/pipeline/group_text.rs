@@ -2,6 +2,7 @@
 
 use tidegate_event::internal::{is_permanent, saved, with_source_labels};
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
+use tidegate_sink::{Keeps, Profile};
 
 use super::members::Members;
 use crate::ISSUE_DIGEST;
@@ -28,9 +29,27 @@ impl Capacity {
     const USUAL: Self = Self { firing: 100, firing_bytes: 32 * 1024, ended: 20 };
     /// For a service that tracks each alert.
     const WHOLE: Self = Self { firing: 1_000, firing_bytes: 1024 * 1024, ended: 1_000 };
+}
 
-    pub(super) fn new(is_whole: bool) -> Self {
-        if is_whole { Self::WHOLE } else { Self::USUAL }
+/// How a destination shows groups.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Form {
+    /// Whether it tracks each member.
+    pub(super) is_whole: bool,
+    /// Whether a digest states its count. That needs edits that page nobody, and a pager's edit can reopen an incident.
+    pub(super) has_count: bool,
+}
+
+impl Form {
+    pub(super) fn of(profile: &Profile) -> Self {
+        Self {
+            is_whole: profile.has_whole_groups(),
+            has_count: profile.can_edit() && profile.keeps() == Keeps::Messages,
+        }
+    }
+
+    pub(super) fn capacity(self) -> Capacity {
+        if self.is_whole { Capacity::WHOLE } else { Capacity::USUAL }
     }
 }
 
@@ -79,12 +98,12 @@ pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
 }
 
 /// Returns the texts of a group. `ended` has the latest first.
-pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert], capacity: Capacity) -> Content {
-    let firing = listed(members, capacity);
+pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert], form: Form) -> Content {
+    let firing = listed(members, form.capacity());
     let first = firing.first().or(ended.first());
     let severity = first.map_or(Severity::Info, |alert| alert.severity);
     if is_digest(key) {
-        return describe_digest(key, members, ended, severity);
+        return describe_digest(key, members, ended, severity, form);
     }
     let is_shared = |of: fn(&GroupedAlert) -> &Labels, name: &Name, value: &Name| {
         ended.iter().all(|alert| of(alert).value(name) == Some(value))
@@ -178,7 +197,7 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     };
     let parts = [
         ("", text::cut(shared, LINE)),
-        ("Firing:\n", lines(members.firing().map(firing_line), firing, FIRING)),
+        ("Firing:\n", lines(members.firing().map(firing_line), firing, FIRING, true)),
         (&closed_title, text::list(ended.iter().map(closed_line), LINES, closed_limit)),
         ("Labels: ", text::line(&list(labels), LINE)),
     ];
@@ -186,14 +205,20 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     parts.collect::<Vec<_>>().join("\n")
 }
 
-fn describe_digest(key: &IssueKey, members: &Members, ended: &[GroupedAlert], severity: Severity) -> Content {
+fn describe_digest(
+    key: &IssueKey,
+    members: &Members,
+    ended: &[GroupedAlert],
+    severity: Severity,
+    form: Form,
+) -> Content {
     let line = |member: &IssueEvent| text::line(&format!("- {}: {}", state(member), member.title()), LINE);
     let count = members.firing_count();
     let list = if count == 0 && !ended.is_empty() {
         let closed_line = |alert: &GroupedAlert| text::line(&format!("- {}", alert.summary), LINE);
         format!(" The last to close:\n{}", text::list(ended.iter().map(closed_line), LINES, FIRING + CLOSED))
     } else {
-        lines(members.firing().map(line), count, FIRING + CLOSED)
+        lines(members.firing().map(line), count, FIRING + CLOSED, form.has_count)
     };
     let (summary, cause) = match count {
         0 if members.has_deselected() => (DESELECTED.to_owned(), "The other issues of the list are closed."),
@@ -201,6 +226,10 @@ fn describe_digest(key: &IssueKey, members: &Members, ended: &[GroupedAlert], se
             ("Only muted issues are left".to_owned(), "The other issues of the list are closed.")
         }
         0 => ("List of further issues".to_owned(), "All issues of the list are closed."),
+        _ if !form.has_count => (
+            "More issues are open".to_owned(),
+            "Many issues opened at once, and more may follow. These have no message of their own:\n",
+        ),
         1 => ("1 more issue is open".to_owned(), "Many issues opened at once. This one has no message of its own:\n"),
         _ => (
             format!("{count} more issues are open"),
@@ -217,16 +246,18 @@ fn state(member: &IssueEvent) -> &'static str {
     if member.is_recovered() { "recovered" } else { member.severity.as_str() }
 }
 
-/// Joins the first of `count` lines, up to `limit` characters, and adds the number of the others.
-fn lines(all: impl Iterator<Item = String>, count: usize, limit: usize) -> String {
+/// Joins the first of `count` lines, up to `limit` characters, and mentions the others.
+fn lines(all: impl Iterator<Item = String>, count: usize, limit: usize, has_count: bool) -> String {
     let mut length = 0;
     let fits = |line: &String| {
         length += line.chars().count() + 1;
         length <= limit
     };
     let mut shown: Vec<String> = all.take(LINES).take_while(fits).collect();
-    if shown.len() < count {
-        shown.push(format!("- and {} more, not shown", count - shown.len()));
+    match count.saturating_sub(shown.len()) {
+        0 => {}
+        others if has_count => shown.push(format!("- and {others} more, not shown")),
+        _ => shown.push("- and more, not shown".to_owned()),
     }
     shown.join("\n")
 }

@@ -12,6 +12,7 @@ use tidegate_event::internal::{BeforeRemark, Circumstances};
 use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
+use super::group_text::Form;
 use super::listings::Listing;
 use super::members::Members;
 use super::select::share_route;
@@ -24,8 +25,7 @@ use crate::{Integration, Timing};
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
-    /// Whether the destination tracks each member.
-    pub(super) is_whole: bool,
+    pub(super) form: Form,
     /// Whether the destination is a pager, whose groups show no remarks of their members.
     pub(super) is_pager: bool,
     all: Slab<Group>,
@@ -211,7 +211,7 @@ impl Groups {
         }
         self.marked.insert(id);
         let group = &mut self.all[id];
-        group.is_whole = self.is_whole;
+        group.form = self.form;
         // A member that only stays here may have the times of another route.
         if current != Some(id) || !group.has_timing || group.identity.as_ref().is_none_or(shares_route) {
             (group.timing, group.has_timing) = (placement.timing, true);
@@ -250,7 +250,7 @@ impl Groups {
         effects: &mut Effects,
     ) {
         let Some(id) = self.position(&issue.key, identity) else { return };
-        self.all[id].is_whole = self.is_whole;
+        self.all[id].form = self.form;
         if self.all[id].loses(issue, identity, address, integration) {
             self.of_member.remove(&issue.key);
             self.all[id].move_out(&issue.key, effects);
@@ -311,7 +311,7 @@ impl Groups {
         self.marked.extend(self.timers.take_due(now));
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
-            group.is_whole = self.is_whole;
+            group.form = self.form;
             group.check_ends(outbox);
             let progress = group.progress(outbox);
             let is_in_flight = progress.is_some_and(Progress::is_in_flight);

@@ -207,7 +207,8 @@ impl Listings {
         self.all.iter().filter(move |(_, listing)| listing.is_in(sequence))
     }
 
-    /// Returns the firing members that are missing in the event `accepted`, some of them twice.
+    /// Returns the firing members that are missing in the event `accepted`, some of them twice. Do not [confirm](Self::confirm)
+    /// a later event before.
     pub(super) fn new_members<'a>(
         &'a self,
         members: &'a Members,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tidegate_event::internal::Addressee;
 use tidegate_event::{IssueEvent, IssueState};
 
-use super::group_text::{self, Capacity};
+use super::group_text::{self, Form};
 use super::members::Members;
 use super::thread::Placement;
 use crate::Integration;
@@ -29,7 +29,7 @@ impl Integration {
                 members.insert(&Arc::new(issue.clone().into()), &Placement::default());
             }
         }
-        let content = group_text::describe(&key, &members, &ended, Capacity::new(false));
+        let content = group_text::describe(&key, &members, &ended, Form::default());
         Ok(IssueEvent {
             key: Addressee::attach(self.has_address_template().then(|| Arc::new(Addressee::new(first))), content.key),
             state: if members.is_empty() { IssueState::Closed } else { IssueState::Open },

@@ -16,6 +16,7 @@ use tidegate_sink::Keeps;
 pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
 use super::escalations::{Escalation, FAILING_FOR, Step, StepDelivery, Wait};
+use super::group_text::Form;
 use super::responses::Responses;
 use super::rise::Rise;
 use super::services::shared_incident;
@@ -42,7 +43,7 @@ pub struct Recipient<'a> {
 impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
-        state.groups.is_whole = lane.outbox.profile().has_whole_groups();
+        state.groups.form = Form::of(lane.outbox.profile());
         state.groups.is_pager = lane.outbox.profile().keeps() == Keeps::Alerts;
         Self { integration, lane, state, responses: Responses::NONE, is_failing: false, is_rejecting: false }
     }

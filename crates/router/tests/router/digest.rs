@@ -1,9 +1,16 @@
 //! Many issues open at once: some are sent, the others are listed in one.
 
-use tidegate_event::Event;
-use tidegate_router::{Integration, Policy};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
-use crate::mock_sink::MockSink;
+use tidegate_event::{Event, Notice};
+use tidegate_router::{Integration, Policy};
+use tidegate_sink::{Keeps, Profile};
+use tokio::time::Instant;
+
+use crate::acknowledgements::acknowledge;
+use crate::alerts::last;
+use crate::mock_sink::{Call, MockSink};
 use crate::world::{Running, World, integration, issues_and_notifications, run, skip, wait};
 
 const NODES: usize = 30;
@@ -91,4 +98,87 @@ async fn muted_issue_that_becomes_critical_does_not_resolve_the_digest() {
     publish(&router, &world, 10..11, 0.99).await;
     skip(400).await;
     assert!(!crate::alerts::last(&ops).is_closed(), "{:?}", ops.accepted());
+}
+
+/// Returns the second, the notice and the title of each delivery of a digest.
+fn digests(sink: &MockSink, start: Instant) -> Vec<String> {
+    let line = |call: &Call| match &*call.batch[0].event {
+        Event::Issue(issue) if **issue.key.kind() == *"issue-digest" => {
+            let notice = issue.notice().map_or("-", Notice::as_str);
+            Some(format!("{} {notice} {}", (call.at - start).as_secs(), issue.summary))
+        }
+        _ => None,
+    };
+    sink.calls().iter().filter_map(line).collect()
+}
+
+fn chat() -> MockSink {
+    MockSink::with(Profile::new("ops").with_update_interval(Duration::from_mins(10)))
+}
+
+#[tokio::test(start_paused = true)]
+async fn edits_correct_the_count_at_doubling_intervals_and_the_new_members_still_notify() {
+    for restarts in [false, true] {
+        let (world, ops, start) = (World::new(), chat(), Instant::now());
+        let mut router = run(world.router().with_integration(limited(&ops))).await;
+        publish(&router, &world, 0..11, 0.9).await;
+        for (pause, nodes) in [(10, 11..50), (40, 50..65), (40, 65..80), (100, 80..95)] {
+            wait(pause).await;
+            publish(&router, &world, nodes, 0.9).await;
+        }
+        wait(300).await;
+        if restarts {
+            router.crash().await;
+            router = run(world.router().with_integration(limited(&ops))).await;
+        }
+        wait(200).await;
+        let expected = [
+            "0 - 1 more issue is open",
+            "60 - 55 more issues are open",
+            "180 - 60 more issues are open",
+            "420 - 65 more issues are open",
+            "600 new_alert 65 more issues are open",
+        ];
+        assert_eq!(digests(&ops, start), expected);
+        let ids: BTreeSet<_> = ops.calls().iter().map(|call| call.batch[0].id).collect();
+        assert_eq!(ids.len(), ops.calls().len());
+        router.crash().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn members_that_were_acknowledged_or_have_closed_after_the_correction_notify_nobody() {
+    for is_acknowledged in [true, false] {
+        let (world, ops, start) = (World::new(), chat(), Instant::now());
+        let router = run(world.router().with_integration(limited(&ops))).await;
+        publish(&router, &world, 0..11, 0.9).await;
+        wait(10).await;
+        publish(&router, &world, 11..20, 0.9).await;
+        wait(60).await;
+        if is_acknowledged {
+            let issues = router.handle.snapshot().await.expect("the router runs").issues;
+            let digest = issues.iter().find(|issue| issue.summary == "10 more issues are open").expect("a digest");
+            acknowledge(&world, &router, digest.episode).await;
+        } else {
+            publish(&router, &world, 11..20, 0.1).await;
+        }
+        skip(1_500).await;
+        let digests = digests(&ops, start);
+        assert!(digests.len() == 3 && digests.iter().all(|line| line.contains(" - ")), "{digests:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pager_and_a_service_without_edits_get_no_count() {
+    let profile = || Profile::new("ops").with_update_interval(Duration::from_mins(10));
+    for profile in [profile().with_keeps(Keeps::Alerts), profile().without_edits()] {
+        let (world, ops, start) = (World::new(), MockSink::with(profile), Instant::now());
+        let router = run(world.router().with_integration(limited(&ops))).await;
+        publish(&router, &world, 0..11, 0.9).await;
+        wait(10).await;
+        publish(&router, &world, 11..50, 0.9).await;
+        wait(700).await;
+        assert_eq!(digests(&ops, start), ["0 - More issues are open", "600 new_alert More issues are open"]);
+        assert!(last(&ops).cause.ends_with("\n- and more, not shown"), "{}", last(&ops).cause);
+    }
 }

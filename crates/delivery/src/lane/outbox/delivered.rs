@@ -37,6 +37,9 @@ pub(crate) struct Delivered {
     /// The order of that event; 0 in the records of earlier versions, and the maximum if it is of an earlier episode.
     #[serde(default)]
     pub(crate) accepted_order: u64,
+    /// The sequence of the last event of a digest whose members were announced, if edits have listed further ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) announced: Option<u32>,
     /// The time of the last accepted event that was more than an edit, if edits have followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) notified_at: Option<DateTime<Utc>>,

@@ -67,6 +67,15 @@ impl Outbox {
         self.schedule(id, now);
     }
 
+    /// Sets the last event of a digest whose members were announced; `None` if no listed member awaits that.
+    pub(crate) fn set_announced(&mut self, digest: &IssueEvent, sequence: Option<u32>) {
+        let Some(id) = self.find(&digest.key) else { return };
+        if let Some(episode) = self.entries[id].episode_mut(digest.episode) {
+            episode.delivered.announced = sequence;
+            self.saving.changed.insert(id);
+        }
+    }
+
     /// Sets the note about the mute of an issue or a group.
     pub(crate) fn set_mute(&mut self, issue: &IssueKey, note: Option<Name>) {
         if let Some(id) = self.find(issue) {

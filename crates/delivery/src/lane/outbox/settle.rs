@@ -146,6 +146,9 @@ impl Outbox {
         if matches!(ended.purpose(), Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
             delivered.raised_at = Some(time::truncate(ended.at));
         }
+        if ended.purpose().is_some_and(Purpose::notifies) {
+            delivered.announced = None;
+        }
         delivered.mute = None;
         delivered.is_seen = true;
         delivered.is_in_doubt = false;

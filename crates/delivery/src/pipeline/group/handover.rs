@@ -40,7 +40,7 @@ impl Group {
         }
         let has_other_address = address.is_some_and(|address| !self.listings.fits(&member.key, address));
         // A service that tracks each member has its labels, and would count the move as a resolution.
-        has_risen && (has_other_address || (!self.is_whole && !group_text::fits(&self.key, member)))
+        has_risen && (has_other_address || (!self.form.is_whole && !group_text::fits(&self.key, member)))
     }
 
     /// Removes a member that needs another alert.
