@@ -107,6 +107,14 @@ impl Format {
         text::cut_escaped(text, limit, self.escape)
     }
 
+    pub(crate) fn cut_middle(&self, text: &str, limit: usize) -> String {
+        text::cut_middle(text, limit, self.escape)
+    }
+
+    pub(crate) fn line_middle(&self, text: &str, limit: usize) -> String {
+        text::line_middle(text, limit, self.escape)
+    }
+
     pub(crate) fn line(&self, text: &str, limit: usize) -> String {
         text::line_escaped(text, limit, self.escape)
     }

@@ -267,8 +267,9 @@ impl Message {
 
     fn of_notification(notification: &Notification, format: &Format) -> Self {
         let kind = format.line(&notification.kind, NAME);
-        let summary = format.line(&notification.message, format.title);
-        let is_complete = !summary.ends_with('…') && !notification.message.trim().contains('\n');
+        let summary = format.line_middle(&notification.message, format.title);
+        let is_complete = summary == format.line(&notification.message, 2 * format.title)
+            && !notification.message.trim().contains('\n');
         let titles = [summary, kind.clone(), "notification without a message".to_owned()];
         let mut message = Self::with_title(notification.severity, titles);
         message.thread = tidegate_sink::DeliveryId::new("notification", &notification.id).to_string();
@@ -281,7 +282,8 @@ impl Message {
         footer.retain(|part| !part.is_empty());
         message.footer = footer.join(" · ");
         if !is_complete {
-            message.add_text("Message", format.cut(&notification.message, format.text.min(message.room(format))));
+            message
+                .add_text("Message", format.cut_middle(&notification.message, format.text.min(message.room(format))));
         }
         message
     }

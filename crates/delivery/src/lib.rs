@@ -72,7 +72,7 @@ pub use self::{
     saved::lanes::{INTEGRATION_SPACES, SavedLanes, deletions},
     saved::logs::{READ_BYTES, end_of},
     saved::migrate::migrate,
-    saved::notifications::{Notifications, load_notification},
+    saved::notifications::{Notifications, load_notification, needs_recipient},
     saved::record::Record,
     saved::removed::RemovedIntegrations,
     sink_issue::{DROPPED_EVENTS, dropped_events, failed_integration},

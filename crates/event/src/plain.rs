@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::attachments::Saved;
 use crate::{
     Acknowledgement, Event, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification, Resource,
+    text,
 };
 
 /// The longest name or value, and the longest line, in characters.
@@ -35,7 +36,8 @@ pub fn to_plain(event: &Event, keeps_alerts: bool) -> Event {
     match event {
         Event::Issue(issue) => plain_issue(issue, keeps_alerts).into(),
         Event::Notification(full) => {
-            let mut message = ascii(&full.message, LINE);
+            let ends = text::cut_middle(&full.message, LINE - "..".len(), |_| None);
+            let mut message = ascii(&ends.replacen('…', "...", 1), LINE);
             if message != full.message {
                 message.push_str(" (The service has rejected the full text.)");
             }

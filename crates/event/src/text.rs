@@ -32,9 +32,9 @@ pub fn cut_escaped(text: &str, limit: usize, escape: impl Fn(char) -> Option<&'s
     let mut width = 0;
     // The end of the text if it must be cut: one unit is reserved for the mark.
     let mut end = 0;
-    for letter in text.trim().chars().filter(|letter| matches!(letter, '\n' | '\t') || !letter.is_control()) {
+    for letter in visible(text) {
         let escaped = escape(letter);
-        width += escaped.map_or(letter.len_utf16(), |escaped| escaped.encode_utf16().count());
+        width += escaped_width(letter, escaped);
         if width > limit {
             out.truncate(end);
             // A trailing joiner would combine with the mark.
@@ -57,6 +57,47 @@ pub fn cut_escaped(text: &str, limit: usize, escape: impl Fn(char) -> Option<&'s
 /// Cuts a text like [`line()`], and escapes it like [`cut_escaped`].
 pub fn line_escaped(text: &str, limit: usize, escape: impl Fn(char) -> Option<&'static str>) -> String {
     cut_escaped(&unbroken(text), limit, escape)
+}
+
+/// Cuts a text like [`cut_escaped`], but in the middle. The output of a program often ends with its error.
+///
+/// ```
+/// assert_eq!(tidegate_event::text::cut_middle("Copying 412 chunks: disk full", 18, |_| None), "Copying …disk full");
+/// ```
+pub fn cut_middle(text: &str, limit: usize, escape: impl Fn(char) -> Option<&'static str>) -> String {
+    let width = |letter| escaped_width(letter, escape(letter));
+    if visible(text).map(width).sum::<usize>() <= limit {
+        return cut_escaped(text, limit, &escape);
+    }
+    let mut end = Vec::new();
+    let mut room = limit;
+    for letter in visible(text).rev() {
+        let Some(left) = room.checked_sub(width(letter)).filter(|left| *left >= limit.div_ceil(2)) else { break };
+        room = left;
+        end.push(letter);
+    }
+    let mut out = cut_escaped(text, room, &escape);
+    for letter in end.into_iter().rev() {
+        match escape(letter) {
+            Some(escaped) => out.push_str(escaped),
+            None => out.push(letter),
+        }
+    }
+    out
+}
+
+/// Cuts a text like [`cut_middle`], and replaces line breaks and tabs with spaces.
+pub fn line_middle(text: &str, limit: usize, escape: impl Fn(char) -> Option<&'static str>) -> String {
+    cut_middle(&unbroken(text), limit, escape)
+}
+
+/// Returns the characters that a cut keeps.
+fn visible(text: &str) -> impl DoubleEndedIterator<Item = char> {
+    text.trim().chars().filter(|letter| matches!(letter, '\n' | '\t') || !letter.is_control())
+}
+
+fn escaped_width(letter: char, escaped: Option<&str>) -> usize {
+    escaped.map_or(letter.len_utf16(), |escaped| escaped.encode_utf16().count())
 }
 
 /// Joins lines, at most `most` of them and as many as fit into `limit`. If some are left out, the last line is `…`.
@@ -188,6 +229,17 @@ mod tests {
             '&' => Some("&amp;"),
             '<' => Some("&lt;"),
             _ => None,
+        }
+    }
+
+    #[test]
+    fn a_cut_in_the_middle_keeps_both_ends_within_the_limit() {
+        assert_eq!(cut_middle(" a & b ", 9, entity), "a &amp; b");
+        assert_eq!(cut_middle("start, then <<<<", 14, entity), "start, th…&lt;");
+        let text = "a😀&".repeat(20);
+        for limit in 1..170 {
+            let cut = cut_middle(&text, limit, entity);
+            assert!(width(&cut) <= limit && cut.contains('…') == (limit < 160), "{limit}: {cut}");
         }
     }
 

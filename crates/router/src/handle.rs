@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_delivery::OpenDeliveries;
 use tidegate_detect::{PendingIssue, RuleStatus};
-use tidegate_event::{Cursor, EpisodeId, Guide, IssueEvent, IssueKey, Labels, Name, Resource};
+use tidegate_event::{Cursor, EpisodeId, Guide, IssueEvent, IssueKey, Labels, Name, Notification, Resource};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;

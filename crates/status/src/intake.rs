@@ -15,13 +15,14 @@ use tidegate_router::{Handle, RouterError, RouterErrorKind};
 use tokio::time::sleep;
 
 use crate::access::{Area, Token};
-use crate::response::{Refusal, ResponseBody};
+use crate::response::Refusal;
 use crate::{Notifications, health};
 use acknowledged::{Acknowledged, Known, Summary};
 pub(crate) use body::read as read_body;
 pub(crate) use fields::quoted;
 pub(crate) use gate::Gate;
 use parse::{ParsedBody, ParsedNotification};
+use verdict::Verdict;
 
 mod acknowledged;
 mod body;
@@ -31,6 +32,7 @@ mod gate;
 pub(crate) mod heartbeats;
 mod parse;
 pub(crate) mod tree;
+mod verdict;
 
 pub(crate) const PATH: &str = "/v1/notifications";
 /// The time limit for making a notification durable.
@@ -80,49 +82,45 @@ impl Intake {
         let (body, _permit) = self.gate.read(request, body::MAX_MIB).await?;
         tree::check_size(&body)?;
         let parsed = ParsedBody::parse(&body, self.notifications.clock.system_time());
-        let (response, all) = match parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))? {
-            ParsedBody::One(one) => {
-                (ResponseBody::taken(one.notification.id.clone(), one.notification.revision), vec![one])
-            }
-            ParsedBody::List(all) => (ResponseBody::all_taken(all.len()), all),
-        };
+        let parsed = parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))?;
         // It reads the state first, so the router may not have the notifications yet when an outage is known.
-        match self.wait_for(self.publish_new(&all)).await {
-            Ok(None) => Ok(response.respond(StatusCode::ACCEPTED)),
-            Ok(Some(Notification { id, revision, .. })) => {
-                let reason = format!(
-                    "`id` {} with `revision` {revision} was already used for another `kind` or `resource`; use a new id",
-                    fields::quoted(id)
-                );
-                Err(Refusal::new(StatusCode::CONFLICT, reason))
-            }
+        match self.wait_for(self.publish_new(parsed.all())).await {
+            Ok(verdicts) => verdict::respond(&parsed, &verdicts),
             Err(cause) => {
                 let reason = format!("{cause}; the notification may be stored. Send it again with the same id");
-                let id = all.first().map(|first| first.notification.id.as_str());
+                let id = parsed.all().first().map(|first| first.notification.id.as_str());
                 tracing::warn!(id, reason, "a notification was not acknowledged");
                 Err(Refusal::temporary(reason))
             }
         }
     }
 
-    /// Publishes the notifications that the router has not stored before. Returns the first one whose id has a conflict.
-    async fn publish_new<'a>(&self, all: &'a [ParsedNotification]) -> Result<Option<&'a Notification>, RouterError> {
+    /// Publishes the notifications that the router has not stored before, or that had no recipient. Returns a verdict for each.
+    async fn publish_new(&self, all: &[ParsedNotification]) -> Result<Vec<Verdict>, RouterError> {
         let found = join_all(all.iter().map(|one| self.find(&one.notification))).await;
-        let (mut new, mut in_request) = (Vec::new(), Acknowledged::default());
-        for (one, (summary, known)) in all.iter().zip(found) {
-            match if known == Known::No { in_request.add(summary) } else { known } {
-                Known::No => new.push((one, summary)),
-                Known::Yes => {}
-                Known::Conflict => return Ok(Some(&one.notification)),
+        let (mut signals, mut has_conflict, mut in_request) = (Vec::new(), Vec::new(), Acknowledged::default());
+        for (one, (summary, known)) in all.iter().zip(&found) {
+            let known = if *known == Known::No { in_request.add(*summary) } else { *known };
+            match known {
+                Known::Yes if self.handle.missing_recipient(&one.notification).await?.is_none() => {}
+                Known::No | Known::Yes => signals.extend(one.signals()),
+                Known::Conflict => {}
             }
+            has_conflict.push(known == Known::Conflict);
         }
-        let signals: Vec<_> = new.iter().flat_map(|(one, _)| one.signals()).collect();
         if !signals.is_empty() {
             self.handle.publish(signals).await?;
         }
-        // A concurrent request may have been faster.
-        new.retain(|(_, summary)| self.acknowledged().add(*summary) == Known::Conflict);
-        Ok(new.first().map(|(one, _)| &one.notification))
+        let mut verdicts = Vec::with_capacity(all.len());
+        for ((one, (summary, _)), has_conflict) in all.iter().zip(found).zip(has_conflict) {
+            // A concurrent request may have been faster.
+            verdicts.push(if has_conflict || self.acknowledged().add(summary) == Known::Conflict {
+                Verdict::Conflict
+            } else {
+                self.handle.missing_recipient(&one.notification).await?.map_or(Verdict::Taken, Verdict::NoRecipient)
+            });
+        }
+        Ok(verdicts)
     }
 
     /// Returns whether a notification was acknowledged before, also before a restart.

@@ -76,11 +76,11 @@
 //! | `revision` | 0 | a higher revision updates the notification |
 //! | `kind` | required | the category: 1 to 64 letters, digits, `.`, `_` and `-` |
 //! | `severity` | `info` | `info`, `warning`, `error` or `critical` |
-//! | `message` | required | the text, at most 64 KiB |
+//! | `message` | required | the text; it loses its colour codes, and above 64 KiB its middle |
 //! | `resource` | none | `cluster`, `node` and `part`, each at most 255 bytes |
 //! | `at` | now | the [time](tidegate_event::time::parse), at most a day in the future |
 //!
-//! The body can also be a list of notifications. If one is invalid, none is accepted.
+//! The body can also be a list of notifications. If one is invalid, none is accepted. After 409 or 422, the others are.
 //!
 //! `null` counts as missing. For the kinds of [`ControlPlaneEvent`](tidegate_event::ControlPlaneEvent), `resource.cluster` is
 //! required, and message and severity have their own defaults.
@@ -98,9 +98,10 @@
 //! | 403 | no token is configured, and the request does not come from this machine |
 //! | 405 | the method is not `POST` |
 //! | 408 | the body did not arrive within 10 s |
-//! | 409 | the id and revision were already used for another `kind` or `resource` |
+//! | 409 | the id and revision were already used for another `kind`, `resource` or `severity` |
 //! | 413 | the body is larger than 1 MiB |
 //! | 415 | the `content-type` is not `application/json` |
+//! | 422 | no integration subscribes to an error or critical notification; only the detectors have received it |
 //! | 429 | 64 requests are in progress |
 //! | 503 | a store fails, the notification is not durable within 30 s, the router has stopped, or the token cannot be read |
 //!

@@ -126,3 +126,18 @@ fn a_remedy_with_code_fits_the_total_and_has_few_spans() {
         assert_eq!(joined, part.text.replacen('`', "", 2 * expected));
     }
 }
+
+#[test]
+fn a_long_notification_keeps_its_first_and_last_line() {
+    let output = format!("Backup of orders\n{}Error: disk *full*", "Copied a chunk.\n".repeat(2_000));
+    let event = Notification::new("id", "backup", output, sample::at()).into();
+    let message = Message::new(&event, &Format::new(2_000).with_escape(escape_markdown)).expect("a message");
+    for text in [&message.title, &message.texts[0].text] {
+        assert!(text.starts_with("Backup of orders") && text.ends_with(r"Error: disk \*full\*"), "{text}");
+    }
+    assert!(message.plain_text().encode_utf16().count() <= 2_000);
+    let Event::Notification(plain) = tidegate_event::internal::to_plain(&event, false) else {
+        panic!("a notification")
+    };
+    assert!(plain.message.contains("Error: disk"), "{}", plain.message);
+}

@@ -162,7 +162,7 @@ impl Handover<'_> {
         self.saved.scope.as_ref().is_some_and(|saved| saved.is_isolated && saved.tenant.as_ref() != tenant)
     }
 
-    fn has_new_tenant(self) -> bool {
+    pub(crate) fn has_new_tenant(self) -> bool {
         let saved = self.saved.scope.as_ref().and_then(|scope| scope.tenant.as_ref());
         self.integration.subscription().tenant().is_some_and(|tenant| Some(tenant) != saved)
     }

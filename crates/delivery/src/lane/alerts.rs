@@ -83,6 +83,17 @@ impl AlertLane {
         }
     }
 
+    /// Returns the rule by which it does not subscribe to a notification. A muted integration still subscribes.
+    #[doc(hidden)]
+    pub fn excludes(&self, notification: &Arc<Event>) -> Option<&'static str> {
+        let name = self.outbox.integration();
+        match self.subscription.is_muted() {
+            _ if self.takes(notification) => None,
+            true => self.subscription.clone().with_mute(false).explain(name, notification),
+            false => self.subscription.explain(name, notification),
+        }
+    }
+
     /// Returns whether an event is for this lane. The filter decides only about the first event of an episode, and a close is
     /// never the first.
     pub(crate) fn takes(&self, event: &Arc<Event>) -> bool {

@@ -68,6 +68,8 @@ pub(crate) struct Outbox {
     draining: Option<BTreeSet<usize>>,
     /// Notifications without an event to send, oldest first. Some have been sent again since.
     idle: BTreeSet<(DateTime<Utc>, usize)>,
+    /// The entries that have had an exclusion.
+    excluded: Vec<usize>,
     calls: BTreeMap<Ticket, Call>,
     next_ticket: u64,
     /// The latest call in which the service has accepted a notification, or an alert that needs attention.
@@ -111,6 +113,7 @@ impl Outbox {
             turns: 0,
             draining: None,
             idle: BTreeSet::new(),
+            excluded: Vec::new(),
             calls: BTreeMap::new(),
             next_ticket: 0,
             last_accepted: None,
@@ -238,7 +241,8 @@ impl Outbox {
             // An entry that is due already keeps its place.
             let kept = before.filter(|turn| turn.due <= now && due <= now);
             let (due, order) = kept.map_or((due, self.turns), |turn| (turn.due, turn.order));
-            self.queue.insert(*entry.turn.insert(Turn { due, order, entry: id, rank: entry.rank() }));
+            let turn = Turn { due, order, entry: id, rank: entry.rank(), class: entry.class() };
+            self.queue.insert(*entry.turn.insert(turn));
         } else if let Some(since) = entry.idle_since() {
             self.idle.insert((since, id));
         }

@@ -109,7 +109,7 @@ impl SavedLanes {
                 former.restore(&records, events, now);
                 // This drops the closes that need no message.
                 Singles::resume(events, &mut former, now);
-                alerts.take_waiting(&former, now);
+                alerts.take_waiting(&former, integration, now);
             }
             start(&mut alerts, integration, records, now, changes);
         }

@@ -159,7 +159,7 @@ impl Reader {
                 self.last.insert(issue.episode, (**issue).clone());
             }
             Event::Notification(notification) if self.notifications.is_new(notification) => {
-                self.changes.extend(self.notifications.add(notification).0);
+                self.changes.extend(self.notifications.add(notification, false).0);
             }
             Event::Notification(_) | Event::Log(_) | Event::Metric(_) => {}
         }

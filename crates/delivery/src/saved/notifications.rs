@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueKey, Notification};
+use tidegate_event::{ControlPlaneEvent, IssueKey, Notification, Severity};
 use tidegate_store::{Change, Space, StateStore};
 
 use crate::lane::{NOTIFICATIONS, hash};
@@ -21,6 +21,9 @@ pub(crate) struct NotificationRecord {
     /// Missing if the record was converted from an older format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) notification: Option<Notification>,
+    /// Whether it [needs a recipient](needs_recipient), and no integration has subscribed to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacks_recipient: bool,
 }
 
 impl Record for NotificationRecord {
@@ -35,6 +38,11 @@ pub async fn load_notification(state: &dyn StateStore, id: &str) -> Result<Optio
     let record = NotificationRecord::find(state, &key(hash(id))).await;
     let record = record.map_err(|error| store_error("cannot read a notification", error))?;
     Ok(record.and_then(|record| record.notification))
+}
+
+/// Returns whether the sender of a notification must learn that nobody receives it. A control plane's event has its own effect.
+pub fn needs_recipient(notification: &Notification) -> bool {
+    notification.severity >= Severity::Error && ControlPlaneEvent::from_kind(&notification.kind).is_none()
 }
 
 /// The last revision of each notification, so that a repeated one is not delivered again.
@@ -53,6 +61,8 @@ struct Known {
     /// The hashes of its cluster, and of its kind and resource.
     cluster: Option<u64>,
     topic: Option<u64>,
+    severity: Option<Severity>,
+    lacks_recipient: bool,
 }
 
 impl Known {
@@ -63,6 +73,8 @@ impl Known {
             number: record.number,
             cluster: notification.and_then(cluster),
             topic: notification.map(topic),
+            severity: notification.map(|notification| notification.severity),
+            lacks_recipient: record.lacks_recipient,
         }
     }
 }
@@ -87,14 +99,24 @@ impl Notifications {
         if let Some(own) = taken.and_then(|taken| cluster(notification).filter(|own| *own != taken)) {
             let _ = write!(notification.id, "-{own:016x}");
         }
-        // A later revision may change the kind or the node.
-        let taken = self
-            .find(notification)
-            .filter(|known| known.revision == notification.revision)
-            .and_then(|known| known.topic);
+        // A later revision may change the kind, the node or the severity.
+        let taken = self.find_revision(notification).and_then(|known| known.topic);
         if let Some(own) = taken.and_then(|taken| Some(topic(notification)).filter(|own| *own != taken)) {
             let _ = write!(notification.id, "-{own:016x}");
         }
+        let taken = self.find_revision(notification).and_then(|known| known.severity);
+        if taken.is_some_and(|taken| taken != notification.severity) {
+            let _ = write!(notification.id, "-{}", notification.severity);
+        }
+    }
+
+    fn find_revision(&self, notification: &Notification) -> Option<&Known> {
+        self.find(notification).filter(|known| known.revision == notification.revision)
+    }
+
+    /// Returns whether this revision [needs a recipient](needs_recipient), and had none when it last arrived.
+    pub fn lacks_recipient(&self, notification: &Notification) -> bool {
+        self.find_revision(notification).is_some_and(|known| known.lacks_recipient)
     }
 
     fn find(&self, notification: &Notification) -> Option<&Known> {
@@ -103,7 +125,7 @@ impl Notifications {
 
     /// Returns the position of a notification among all; `None` unless it is the last revision.
     pub fn number(&self, notification: &Notification) -> Option<u64> {
-        self.find(notification).filter(|known| known.revision == notification.revision).map(|known| known.number)
+        self.find_revision(notification).map(|known| known.number)
     }
 
     /// Returns the position of the next notification.
@@ -131,8 +153,10 @@ impl Notifications {
     }
 
     /// Remembers a notification. Returns the changes that save this, and the hash of the oldest one if it is forgotten.
-    pub fn add(&mut self, notification: &Notification) -> (Vec<Change>, Option<u128>) {
-        self.add_hashed(hash(&notification.id), notification.revision, Some(notification.clone()))
+    pub fn add(&mut self, notification: &Notification, lacks_recipient: bool) -> (Vec<Change>, Option<u128>) {
+        let (number, revision) = (self.next_number(), notification.revision);
+        let record = NotificationRecord { number, revision, notification: Some(notification.clone()), lacks_recipient };
+        self.insert(hash(&notification.id), &record)
     }
 
     /// Remembers a revision by the hash of its id.
@@ -142,8 +166,12 @@ impl Notifications {
         revision: u32,
         notification: Option<Notification>,
     ) -> (Vec<Change>, Option<u128>) {
-        let record = NotificationRecord { number: self.next_number(), revision, notification };
-        if let Some(before) = self.known.insert(hash, Known::of(&record)) {
+        let record = NotificationRecord { number: self.next_number(), revision, notification, lacks_recipient: false };
+        self.insert(hash, &record)
+    }
+
+    fn insert(&mut self, hash: u128, record: &NotificationRecord) -> (Vec<Change>, Option<u128>) {
+        if let Some(before) = self.known.insert(hash, Known::of(record)) {
             self.order.remove(&before.number);
         }
         self.order.insert(record.number, hash);
@@ -199,17 +227,17 @@ mod tests {
     fn the_oldest_notifications_are_forgotten_at_the_limit() {
         let mut notifications = Notifications::default();
         for number in 0..LIMIT {
-            assert_eq!(notifications.add(&notification(&number.to_string(), 0)).1, None);
+            assert_eq!(notifications.add(&notification(&number.to_string(), 0), false).1, None);
         }
-        notifications.add(&notification("0", 1));
-        assert_eq!(notifications.add(&notification("new", 0)).1, Some(hash("1")));
+        notifications.add(&notification("0", 1), false);
+        assert_eq!(notifications.add(&notification("new", 0), false).1, Some(hash("1")));
         assert!(notifications.is_new(&notification("1", 0)) && !notifications.is_new(&notification("0", 1)));
         assert_eq!((notifications.order.len(), notifications.known.len()), (LIMIT, LIMIT));
     }
 
     #[test]
     fn saved_notifications_are_restored() {
-        let change = Notifications::default().add(&notification("a", 4)).0.remove(0);
+        let change = Notifications::default().add(&notification("a", 4), false).0.remove(0);
         let record = NotificationRecord::read(&change.key, &change.value.expect("a put")).expect("readable");
         let mut restored = Notifications::default();
         restored.restore(&change.key, &record);

@@ -109,6 +109,11 @@ impl Additions {
         self.awaited.keys().filter_map(|key| key.strip_prefix(SOURCES)).map(Name::from)
     }
 
+    /// Returns whether it keeps the notifications for an integration that has not been added again.
+    pub(super) fn awaits_integration(&self) -> bool {
+        self.is_waiting() && self.awaited.values().any(|one| one.missed_from.is_some())
+    }
+
     /// Keeps a notification for the awaited integrations.
     pub(super) fn keep(&mut self, event: &Arc<Event>, notifications: &Notifications) {
         let is_missed =

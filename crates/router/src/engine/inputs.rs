@@ -118,6 +118,10 @@ impl Engine {
             let known = self.issues.latest().notifications;
             known.distinguish(notification);
             if !known.is_new(notification) {
+                // The detectors have seen it, but an integration may subscribe to it by now.
+                if known.lacks_recipient(notification) {
+                    self.deliver_notification(notification.clone());
+                }
                 return self.skip_effect(notification, signals);
             }
         }
@@ -180,13 +184,7 @@ impl Engine {
                     self.take_line(Event::Metric(sample), lines);
                 }
             }
-            Signal::Event(Event::Notification(notification)) => {
-                let (changes, forgotten) = self.issues.take_notification(&notification);
-                self.storage.add(changes);
-                let notification = Arc::new(Event::Notification(notification));
-                self.additions.keep(&notification, self.issues.latest().notifications);
-                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
-            }
+            Signal::Event(Event::Notification(notification)) => self.deliver_notification(notification),
             Signal::Retired { resource, why } => {
                 self.storage.add(self.issues.record_reporter(&resource, &why, source));
                 self.step(|engine| engine.sources.update_resting(&engine.issues));

@@ -264,6 +264,14 @@ impl Integrations {
         letters
     }
 
+    /// Returns each integration with the rule by which it does not subscribe to a notification.
+    pub(super) fn exclusions(
+        &self,
+        notification: &Arc<Event>,
+    ) -> impl Iterator<Item = (&Integration, Option<&'static str>)> {
+        self.all.values().map(|state| (&state.integration, state.alerts.excludes(notification)))
+    }
+
     pub(super) fn holds(&self) -> &Holds {
         self.pipeline.holds()
     }

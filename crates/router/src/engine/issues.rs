@@ -305,9 +305,13 @@ impl Issues {
     }
 
     /// Remembers a new notification. Returns the changes, and the hash of the oldest one if that is forgotten.
-    pub(super) fn take_notification(&mut self, notification: &Notification) -> (Vec<Change>, Option<u128>) {
+    pub(super) fn take_notification(
+        &mut self,
+        notification: &Notification,
+        lacks_recipient: bool,
+    ) -> (Vec<Change>, Option<u128>) {
         self.has_notifications.store(true, Ordering::Relaxed);
-        self.notifications.add(notification)
+        self.notifications.add(notification, lacks_recipient)
     }
 
     /// Opens, updates and closes the issues of alerts. Also returns whether new ones were refused.

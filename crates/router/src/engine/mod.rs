@@ -30,6 +30,7 @@ mod issue_counts;
 mod issues;
 mod listeners;
 mod mutes;
+mod notifications;
 mod reconfigure;
 mod requests;
 mod services;

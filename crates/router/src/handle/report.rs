@@ -78,4 +78,18 @@ impl Handle {
         let state = self.state.upgrade().ok_or_else(stopped)?;
         load_notification(&*state, id).await
     }
+
+    /// Returns the reason if a published notification is an error or critical, and no integration has subscribed to it. If you
+    /// publish it again, it goes to the integrations that subscribe to it by then.
+    ///
+    /// A control plane's event needs no integration, and a muted integration still subscribes.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn missing_recipient(&self, notification: &Notification) -> Result<Option<String>, RouterError> {
+        if !tidegate_delivery::needs_recipient(notification) {
+            return Ok(None);
+        }
+        self.ask(|reply| super::Request::MissingRecipient(Box::new(notification.clone()), reply)).await
+    }
 }

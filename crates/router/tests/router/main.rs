@@ -41,6 +41,7 @@ mod mistakes;
 mod mock_sink;
 mod muted_rises;
 mod mutes;
+mod notifications;
 mod observability;
 mod outages;
 mod pace;

@@ -1,7 +1,7 @@
 use std::cmp::Ordering;
 use std::collections::{HashMap, VecDeque};
 
-use tidegate_event::{IssueKey, Notification};
+use tidegate_event::{IssueKey, Notification, Severity};
 
 /// The maximum number of ids remembered: about 1 MiB.
 const MAX_IDS: usize = 10_000;
@@ -32,19 +32,23 @@ pub(super) struct Summary {
     revision: u32,
     /// The hash of kind and resource.
     subject: Sha256,
+    severity: Severity,
 }
 
 impl Summary {
     pub(super) fn of(notification: &Notification) -> Self {
         let subject = IssueKey::new(notification.kind.clone(), notification.resource.clone());
-        Self { id: hash(&notification.id), revision: notification.revision, subject: hash(&subject.id()) }
+        let Notification { revision, severity, .. } = *notification;
+        Self { id: hash(&notification.id), revision, subject: hash(&subject.id()), severity }
     }
 
     /// Compares a notification with the acknowledged one that has the same id.
     pub(super) fn compare(self, acknowledged: Self) -> Known {
         match self.revision.cmp(&acknowledged.revision) {
             Ordering::Less => Known::Yes,
-            Ordering::Equal if self.subject == acknowledged.subject => Known::Yes,
+            Ordering::Equal if (self.subject, self.severity) == (acknowledged.subject, acknowledged.severity) => {
+                Known::Yes
+            }
             Ordering::Equal => Known::Conflict,
             Ordering::Greater => Known::No,
         }
@@ -57,7 +61,7 @@ pub(super) enum Known {
     No,
     /// This revision or a later one was acknowledged.
     Yes,
-    /// Its id and revision belong to another kind or resource.
+    /// Its id and revision belong to another kind, resource or severity.
     Conflict,
 }
 

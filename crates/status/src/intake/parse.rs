@@ -9,7 +9,7 @@ const RESOURCE_FIELDS: &[&str] = &["cluster", "node", "part"];
 const MAX_ID: usize = 256;
 const MAX_KIND: usize = 64;
 const MAX_MESSAGE: usize = 64 * 1024;
-const MAX_LIST_ERRORS: usize = 20;
+pub(super) const MAX_LIST_ERRORS: usize = 20;
 const MAX_NAME: usize = 255;
 /// How far in the future a notification may be: clocks that differ by more than a time zone are wrong.
 const MAX_AHEAD: TimeDelta = TimeDelta::days(1);
@@ -48,6 +48,13 @@ impl ParsedBody {
         }
         if errors.is_empty() { Ok(Self::List(all)) } else { Err(errors) }
     }
+
+    pub(super) fn all(&self) -> &[ParsedNotification] {
+        match self {
+            Self::One(one) => std::slice::from_ref(one),
+            Self::List(all) => all,
+        }
+    }
 }
 
 impl ParsedNotification {
@@ -71,7 +78,7 @@ impl ParsedNotification {
         let message = message(fields, kind, event, errors);
         let resource = resource(fields, event, errors);
         let at = at(fields, now, errors);
-        let notification = Notification::new(id?, kind?, message?, at?)
+        let notification = Notification::new(id?, kind?, shorten(without_colours(message?)), at?)
             .with_revision(revision?)
             .with_severity(severity?)
             .with_resource(resource?);
@@ -146,14 +153,29 @@ fn message<'a>(
         }
         return fields.text("message", |text| text == fixed, &format!("{fixed:?} or omitted for {event}"), errors);
     }
-    let is_valid = |text: &str| text.len() <= MAX_MESSAGE && !text.trim().is_empty();
-    let mut expected = "non-blank text of at most 64 KiB".to_owned();
+    let is_valid = |text: &str| !without_colours(text).trim().is_empty();
+    let mut expected = "non-blank text".to_owned();
     if fields.value("message").is_none()
         && let Some(similar) = kind.and_then(similar_event)
     {
         expected = format!("{expected}. Did you mean the kind {similar}, which has a default message?");
     }
     fields.required("message", is_valid, &expected, errors)
+}
+
+/// Removes the escape codes of terminals. An incomplete one ends with its line.
+fn without_colours(message: &str) -> String {
+    let lines: Vec<String> = message.split('\n').map(|line| anstream::adapter::strip_str(line).collect()).collect();
+    lines.join("\n")
+}
+
+/// Cuts a long message in the middle, because the output of a job often ends with its error.
+fn shorten(mut message: String) -> String {
+    if message.len() > MAX_MESSAGE {
+        let half = (MAX_MESSAGE - "…".len()) / 2;
+        message.replace_range(message.floor_char_boundary(half)..message.ceil_char_boundary(message.len() - half), "…");
+    }
+    message
 }
 
 fn resource(fields: &Fields<'_>, event: Option<ControlPlaneEvent>, errors: &mut Errors) -> Option<Resource> {

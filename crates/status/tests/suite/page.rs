@@ -18,7 +18,7 @@ mod proxy;
 mod reach;
 mod read_only;
 mod rules;
-mod site;
+pub(crate) mod site;
 mod stale;
 mod timeline;
 mod users;

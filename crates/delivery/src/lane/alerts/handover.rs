@@ -47,26 +47,41 @@ impl AlertLane {
                 match handover.inheritance(&event) {
                     Inheritance::Keep => {}
                     Inheritance::Resend => self.resend(&event, now),
+                    Inheritance::Drop if self.becomes_letter(&event, handover) => {}
                     Inheritance::Drop => self.outbox.abandon(&event, now),
                 }
             }
             self.outbox.mark_inherited(handover);
         }
+        self.exclude_notifications(now);
         let record = self.saved.insert(handover.record());
         (*record != saved).then(|| record.put(alerts_key(integration.name())))
     }
 
     /// Adds the notifications and closes that wait in the lane of a former destination. The pipeline adds the open issues.
     #[doc(hidden)]
-    pub fn take_waiting(&mut self, former: &Self, now: DateTime<Utc>) {
+    pub fn take_waiting(&mut self, former: &Self, integration: &Integration, now: DateTime<Utc>) {
         if former.saved.as_ref().is_some_and(|saved| saved.destination == *self.destination()) {
             self.outbox.avoid_ids(former.outbox.last_episodes().filter_map(Progress::pager_id));
         }
         let is_moved = |event: &Event| matches!(event, Event::Issue(issue) if issue.is_moved());
-        for event in former.outbox.final_events().filter(|event| self.subscription.may_read(event) && !is_moved(event))
-        {
-            self.outbox.put_again(event, 0, now);
+        let handover = former.saved.as_ref().map(|saved| Handover { saved, integration });
+        for event in former.outbox.final_events().filter(|event| !is_moved(event)) {
+            if self.subscription.may_read(event) || handover.is_some_and(|it| self.becomes_letter(event, it)) {
+                self.outbox.put_again(event, 0, now);
+            }
         }
+        self.exclude_notifications(now);
+    }
+
+    /// Returns whether an event outside the scope stays as a dead letter. Another tenant must not be able to read it.
+    fn becomes_letter(&self, event: &Event, handover: Handover<'_>) -> bool {
+        matches!(event, Event::Notification(_)) && !handover.has_new_tenant() && self.outbox.can_exclude(event)
+    }
+
+    fn exclude_notifications(&mut self, now: DateTime<Utc>) {
+        let name = self.outbox.integration().clone();
+        self.outbox.exclude(|notification| self.subscription.explain(&name, notification), now);
     }
 
     /// Returns whether an event is in its scope, or belongs to an alert that its present owner has received.

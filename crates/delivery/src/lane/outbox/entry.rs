@@ -5,11 +5,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name, Severity};
 use tidegate_store::{Change, Space, StoreError};
 
 use super::overtaking::Overtaking;
-use super::queue::{Turn, rank};
+use super::queue::{Class, Turn, rank};
 use super::{Delivered, Fingerprint, Plan, Purpose};
 use crate::handover::Address;
 use crate::lane::{Stamp, Subject};
@@ -84,6 +84,8 @@ pub(super) struct Entry {
     pub(super) agent: Option<u32>,
     /// The address that a first message or a rise would get now.
     pub(super) address: Option<Address>,
+    /// The changed filter that excludes its notification, which becomes a dead letter.
+    pub(super) exclusion: Option<&'static str>,
 }
 
 impl Waiting {
@@ -157,6 +159,7 @@ impl Entry {
             overtaking: Overtaking::No,
             agent,
             address: None,
+            exclusion: None,
         }
     }
 
@@ -235,10 +238,19 @@ impl Entry {
         stamps.filter(|stamp| !stamp.closes).map(|stamp| rank(stamp.severity)).max().unwrap_or(0)
     }
 
+    pub(super) fn class(&self) -> Class {
+        let severities = self.episodes.iter().filter_map(|episode| Some(episode.pending.as_ref()?.stamp().severity));
+        match self.subject {
+            Subject::Issue(_) => Class::Issue(severities.max().unwrap_or(Severity::Info)),
+            Subject::Notification(_) => Class::Notification,
+        }
+    }
+
     /// Returns the plan of the next event; `None` if there is none, or it is not to be sent.
     pub(super) fn plan(&self) -> Option<Plan> {
         let (episode, waiting) = self.head()?;
         match waiting.issue() {
+            None if self.exclusion.is_some() => None,
             Some(_) if episode.delivered.is_moving => Some(Plan::at_once(Purpose::Move)),
             // A close must not delay the next episode.
             Some(issue) if issue.is_closed() && (waiting.is_replay() || self.episodes.len() > 1) => {

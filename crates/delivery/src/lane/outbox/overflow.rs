@@ -1,6 +1,7 @@
-//! How the oldest events leave the outbox.
+//! How old events, and notifications that a changed filter excludes, leave the outbox.
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::Event;
 use tidegate_sink::{Delivery, Reason};
 use tidegate_store::Change;
 
@@ -12,6 +13,7 @@ use crate::lane::{DeadLetter, Subject};
 const REVISABLE: TimeDelta = TimeDelta::days(7);
 /// The most delivered notifications.
 const MAX_REVISABLE: usize = 10_000;
+const TOO_MANY: &str = "too many notifications wait for this integration";
 
 impl Outbox {
     /// Forgets old delivered notifications, and limits the memory for waiting events. Returns the dead letters.
@@ -24,7 +26,7 @@ impl Outbox {
                 self.remove(id);
             }
         }
-        let mut letters = Vec::new();
+        let mut letters = self.remove_excluded(now);
         if self.excess() == 0 {
             return letters;
         }
@@ -34,7 +36,7 @@ impl Outbox {
             && let Some(id) = self.oldest_notification()
         {
             excess = excess.saturating_sub(self.entries[id].waiting_bytes());
-            letters.extend(self.move_to_dead_letters(id, now));
+            letters.extend(self.move_to_dead_letters(id, TOO_MANY, now));
         }
         letters
     }
@@ -42,11 +44,46 @@ impl Outbox {
     /// Forgets a notification whose event is deleted. If it still waits, it becomes a dead letter.
     pub(in crate::lane) fn forget(&mut self, notification: u128, now: DateTime<Utc>) -> Option<Change> {
         let id = *self.index.get(&Subject::Notification(notification))?;
-        let letter = self.move_to_dead_letters(id, now);
+        let letter = self.move_to_dead_letters(id, TOO_MANY, now);
         if self.entries[id].in_flight.is_none() {
             self.remove(id);
         }
         letter
+    }
+
+    /// Stops sending the undelivered notifications for which `exclusion` returns a reason.
+    pub(in crate::lane) fn exclude(&mut self, exclusion: impl Fn(&Event) -> Option<&'static str>, now: DateTime<Utc>) {
+        self.excluded.clear();
+        let notifications = self.entries.iter().filter(|(_, entry)| entry.issue().is_none() && !entry.is_idle());
+        for id in notifications.map(|(id, _)| id).collect::<Vec<_>>() {
+            let entry = &mut self.entries[id];
+            entry.exclusion = excludable(entry).and_then(&exclusion);
+            self.excluded.extend(entry.exclusion.map(|_| id));
+            self.schedule(id, now);
+        }
+    }
+
+    /// Returns whether [`exclude`](Self::exclude) applies to a notification.
+    pub(in crate::lane) fn can_exclude(&self, notification: &Event) -> bool {
+        let id = Subject::of(notification).and_then(|subject| self.index.get(&subject));
+        id.is_none_or(|id| excludable(&self.entries[*id]).is_some())
+    }
+
+    /// Returns the dead letters of the excluded notifications. One that is in flight waits for its result.
+    fn remove_excluded(&mut self, now: DateTime<Utc>) -> Vec<Change> {
+        let mut letters = Vec::new();
+        for id in std::mem::take(&mut self.excluded) {
+            let Some(entry) = self.entries.get_mut(id) else { continue };
+            if entry.in_flight.is_some() {
+                self.excluded.push(id);
+            } else if let Some(rule) = entry.exclusion.take()
+                && let Some(letter) = self.move_to_dead_letters(id, &format!("excluded while it waited: {rule}"), now)
+            {
+                letters.push(letter);
+                self.remove(id);
+            }
+        }
+        letters
     }
 
     fn excess(&self) -> usize {
@@ -70,14 +107,21 @@ impl Outbox {
         notifications.min().map(|turn| turn.entry)
     }
 
-    fn move_to_dead_letters(&mut self, id: usize, now: DateTime<Utc>) -> Option<Change> {
+    fn move_to_dead_letters(&mut self, id: usize, reason: &str, now: DateTime<Utc>) -> Option<Change> {
         let episode = self.entries[id].head_mut()?;
         let waiting = episode.pending.take()?;
         let prior = episode.delivered.receipt.clone();
         let maybe_applied = episode.delivered.is_seen;
         self.changed(id, now);
         let delivery = Delivery { id: self.ids.of(waiting.identity()), event: waiting.event, prior, maybe_applied };
-        let reason = Reason::new("too many notifications wait for this integration");
+        let reason = Reason::new(reason);
         Some(DeadLetter::new(&delivery, None, self.profile.destination(), reason, now).change(&self.integration))
     }
+}
+
+/// Returns the notification that waits or is in flight. A filter stops neither the revision of a delivered one, nor a replay.
+fn excludable(entry: &Entry) -> Option<&Event> {
+    let is_delivered = entry.episodes.iter().any(|episode| episode.delivered.accepted.is_some());
+    let waiting = entry.head().map(|(_, waiting)| waiting).or(entry.in_flight.as_ref())?;
+    (!is_delivered && !waiting.is_replay()).then_some(&waiting.event)
 }

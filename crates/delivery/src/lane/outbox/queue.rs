@@ -18,12 +18,24 @@ pub(super) struct Turn {
     pub(super) order: u64,
     pub(super) entry: usize,
     pub(super) rank: usize,
+    pub(super) class: Class,
+}
+
+/// The kind of event that an entry sends next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Class {
+    /// With the severity of the issue, which is above its rank for a close.
+    Issue(Severity),
+    Notification,
 }
 
 /// The entries with an event to send: the highest severity first, then the oldest.
+///
+/// A notification waits for all issues of the same or a higher severity, so that a job in a loop delays no alert.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    ranks: [BTreeSet<Turn>; RANKS],
+    issues: [BTreeSet<Turn>; RANKS],
+    notifications: [BTreeSet<Turn>; RANKS],
     /// The rank of the last entries that were taken before a lower one, and their number.
     streak: (usize, usize),
 }
@@ -39,36 +51,48 @@ pub(super) fn rank(severity: Severity) -> usize {
 
 impl Queue {
     pub(super) fn insert(&mut self, turn: Turn) {
-        self.ranks[turn.rank].insert(turn);
+        self.set_of(&turn).insert(turn);
     }
 
     pub(super) fn remove(&mut self, turn: &Turn) {
-        self.ranks[turn.rank].remove(turn);
+        self.set_of(turn).remove(turn);
+    }
+
+    fn set_of(&mut self, turn: &Turn) -> &mut BTreeSet<Turn> {
+        match turn.class {
+            Class::Issue(_) => &mut self.issues[turn.rank],
+            Class::Notification => &mut self.notifications[turn.rank],
+        }
+    }
+
+    /// Returns the sets of turns, the highest rank first.
+    fn sets(&self) -> impl Iterator<Item = &BTreeSet<Turn>> {
+        (0..RANKS).rev().flat_map(|rank| [&self.issues[rank], &self.notifications[rank]])
     }
 
     pub(super) fn len(&self) -> usize {
-        self.ranks.iter().map(BTreeSet::len).sum()
+        self.sets().map(BTreeSet::len).sum()
     }
 
     /// Returns all turns, the highest rank first.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Turn> {
-        self.ranks.iter().rev().flatten()
+        self.sets().flatten()
     }
 
     /// Returns the turns that are due, the highest rank first.
     pub(super) fn due(&self, now: DateTime<Utc>) -> impl Iterator<Item = &Turn> {
-        self.ranks.iter().rev().flat_map(move |rank| rank.iter().take_while(move |turn| turn.due <= now))
+        self.sets().flat_map(move |set| due_in(set, now))
     }
 
     /// Returns the time of the earliest turn.
     pub(super) fn first_due(&self) -> Option<DateTime<Utc>> {
-        self.ranks.iter().filter_map(|rank| Some(rank.first()?.due)).min()
+        self.sets().filter_map(|set| Some(set.first()?.due)).min()
     }
 
     /// Returns the time of the earliest turn after `now`.
     pub(super) fn next_due(&self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
-        let last = Turn { due: now, order: u64::MAX, entry: usize::MAX, rank: RANKS };
-        self.ranks.iter().filter_map(|rank| Some(rank.range(last..).next()?.due)).min()
+        let last = Turn { due: now, order: u64::MAX, entry: usize::MAX, rank: RANKS, class: Class::Notification };
+        self.sets().filter_map(|set| Some(set.range(last..).next()?.due)).min()
     }
 
     /// Removes and returns the next turn that is due, has at least the severity `lowest`, and whose entry is ready.
@@ -78,10 +102,15 @@ impl Queue {
         lowest: Severity,
         is_ready: impl Fn(usize) -> bool,
     ) -> Option<Turn> {
-        let first = |rank: &BTreeSet<Turn>| {
-            rank.iter().take_while(|turn| turn.due <= now).find(|turn| is_ready(turn.entry)).copied()
+        let first = |set| due_in(set, now).find(|turn| is_ready(turn.entry)).copied();
+        let has_issue = |least: usize| {
+            let mut issues = self.issues[rank(lowest)..].iter().rev().flat_map(|set| due_in(set, now));
+            issues.any(|turn| matches!(turn.class, Class::Issue(it) if rank(it) >= least) && is_ready(turn.entry))
         };
-        let mut firsts = self.ranks[rank(lowest)..].iter().rev().filter_map(first);
+        let first_of = |rank: usize| {
+            first(&self.issues[rank]).or_else(|| first(&self.notifications[rank]).filter(|turn| !has_issue(turn.rank)))
+        };
+        let mut firsts = (rank(lowest)..RANKS).rev().filter_map(first_of);
         let highest = firsts.next()?;
         let streak = if self.streak.0 == highest.rank { self.streak.1 } else { 0 };
         let (turn, streak) = match firsts.min() {
@@ -91,8 +120,13 @@ impl Queue {
         };
         // A rank that has run empty starts anew, so that its next entry is the next request.
         self.remove(&turn);
-        let has_more = self.ranks[highest.rank].first().is_some_and(|next| next.due <= now);
+        let sets = [&self.issues[highest.rank], &self.notifications[highest.rank]];
+        let has_more = sets.into_iter().any(|set| due_in(set, now).next().is_some());
         self.streak = (highest.rank, if has_more { streak } else { 0 });
         Some(turn)
     }
+}
+
+fn due_in(set: &BTreeSet<Turn>, now: DateTime<Utc>) -> impl Iterator<Item = &Turn> {
+    set.iter().take_while(move |turn| turn.due <= now)
 }

@@ -95,7 +95,7 @@ impl Integrations {
         alerts.set_agent(self.agent.as_deref());
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, changes).await?;
         if let Some(before) = self.all.get(&name) {
-            alerts.take_waiting(&before.alerts, now);
+            alerts.take_waiting(&before.alerts, &integration, now);
         }
         let mut pipeline = self.unclaimed_groups.claim(&integration, &alerts, is_known, latest.ledger);
         pipeline.resume(singles);

@@ -87,9 +87,36 @@ async fn an_id_used_for_something_else_is_a_conflict() {
     server.post(&about_orders("1", "instances-provision-failed", "")).await.assert_taken("1", 0);
     let response = server.post(&about_orders("1", "cluster-available", "")).await;
     let reason =
-        "`id` \"1\" with `revision` 0 was already used for another `kind` or `resource`; use a new id".to_owned();
+        "`id` \"1\" with `revision` 0 was already used for another `kind`, `resource` or `severity`; use a new id or a higher revision"
+            .to_owned();
     assert_eq!(response.refused(), (409, vec![reason]));
     assert_eq!(server.retired().await.len(), 1);
+}
+
+#[tokio::test]
+async fn another_severity_is_a_conflict_but_another_text_is_a_retry() {
+    let body =
+        |severity, message| format!(r#"{{"id":1,"kind":"backup","severity":"{severity}","message":"{message}"}}"#);
+    let mut server = Server::start().await;
+    for _ in 0..2 {
+        server.post(&body("info", "Done.")).await.assert_taken("1", 0);
+        server.post(&body("info", "Done in 2 s.")).await.assert_taken("1", 0);
+        assert_eq!(server.post(&body("critical", "Failed.")).await.refused().0, 409);
+        server = server.restart().await;
+    }
+    assert_eq!(server.saved().await.len(), 1);
+}
+
+#[tokio::test]
+async fn a_message_loses_its_colours_and_its_middle() {
+    let server = Server::start().await;
+    let message =
+        format!("\u{1b}[1mBackup\u{1b}[0m\n{}\u{1b}]0;cut off\n\u{1b}[31mDisk full\u{1b}[0m", "é".repeat(50_000));
+    let body = serde_json::json!({ "id": 1, "kind": "backup", "message": message });
+    server.post(&body.to_string()).await.assert_taken("1", 0);
+    let saved = server.saved().await.remove(0).message;
+    assert!(saved.starts_with("Backup\né") && saved.contains("é…é") && saved.ends_with("é\nDisk full"));
+    assert!((65_500..=65_536).contains(&saved.len()), "{}", saved.len());
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ const INVALID: &[(&str, &[&str])] = &[
         &[
             "`id` is missing; it must be 1 to 256 bytes of text without control characters",
             "`kind` is missing; it must be 1 to 64 letters, digits, `.`, `_` and `-`",
-            "`message` is missing; it must be non-blank text of at most 64 KiB",
+            "`message` is missing; it must be non-blank text",
         ],
     ),
     (
@@ -20,7 +20,7 @@ const INVALID: &[(&str, &[&str])] = &[
             "`revision` is 1.5; it must be a whole number from 0 to 4294967295",
             "`kind` is \"Backup taken\"; it must be 1 to 64 letters, digits, `.`, `_` and `-`",
             "`severity` is \"bad\"; it must be info, warning, error or critical",
-            "`message` is \" \"; it must be non-blank text of at most 64 KiB",
+            "`message` is \" \"; it must be non-blank text",
             "`resource` is \"orders\"; it must be an object",
             "`at` is \"today\"; it must be a time such as \"2026-11-24T03:00:00Z\"",
         ],
@@ -31,7 +31,7 @@ const INVALID: &[(&str, &[&str])] = &[
             "`id` is \"a\\nb\"; it must be 1 to 256 bytes of text without control characters",
             "`revision` is 4294967296; it must be a whole number from 0 to 4294967295",
             "`severity` is a list; it must be info, warning, error or critical",
-            "`message` is an object; it must be non-blank text of at most 64 KiB",
+            "`message` is an object; it must be non-blank text",
             "`at` is 1795489200; it must be a time such as \"2026-11-24T03:00:00Z\"",
         ],
     ),
@@ -66,7 +66,7 @@ const INVALID: &[(&str, &[&str])] = &[
     ),
     (
         r#"{"id":"a","kind":"instance-provision-failed"}"#,
-        &["`message` is missing; it must be non-blank text of at most 64 KiB. Did you mean the kind \
+        &["`message` is missing; it must be non-blank text. Did you mean the kind \
            instances-provision-failed, which has a default message?"],
     ),
     (
@@ -105,11 +105,9 @@ async fn field_lengths_are_limited() {
     };
     server.post(&body(256, 64, 64 * 1024, 255)).await.assert_taken(&"x".repeat(256), 0);
     let (code, reasons) = server.post(&body(257, 65, 64 * 1024 + 1, 256)).await.refused();
-    assert_eq!((code, reasons.len()), (400, 4));
+    assert_eq!((code, reasons.len()), (400, 3));
     let shown = "x".repeat(60);
-    for (reason, (field, length)) in
-        reasons.iter().zip([("id", 257), ("kind", 65), ("message", 65_537), ("resource.node", 256)])
-    {
+    for (reason, (field, length)) in reasons.iter().zip([("id", 257), ("kind", 65), ("resource.node", 256)]) {
         let expected = format!("`{field}` is \"{shown}…\" ({length} bytes); it must be ");
         assert!(reason.starts_with(&expected), "{reason}");
     }

@@ -7,13 +7,14 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chrono::{DateTime, TimeZone, Utc};
 use tidegate_base::Clock;
-use tidegate_event::Notification;
-use tidegate_router::{Handle, Router};
+use tidegate_event::{EventKind, Notification};
+use tidegate_router::{Handle, Integration, Router, Subscription};
 use tidegate_status::{Notifications, Status};
 use tidegate_store::{Change, MemoryLog, MemoryState, Space, StateStore, StoreError};
 use tokio::sync::watch;
 
 use crate::client::{Response, request};
+use crate::page::site::accepting;
 
 /// The time of the server's clock.
 pub(crate) fn now() -> DateTime<Utc> {
@@ -47,6 +48,11 @@ impl StateStore for State {
     }
 }
 
+/// Returns an integration that accepts all notifications.
+pub(crate) fn chat() -> Integration {
+    Integration::new("chat", accepting("chat"), Subscription::new([EventKind::Notification]))
+}
+
 pub(crate) struct Server {
     pub(crate) address: SocketAddr,
     pub(crate) handle: Handle,
@@ -64,6 +70,12 @@ impl Server {
         Self::with_state(notifications, Arc::default()).await
     }
 
+    pub(crate) async fn without_integrations() -> Self {
+        let server = Self::start().await;
+        server.handle.remove("chat").await.expect("removed");
+        server
+    }
+
     /// Starts another server with the stored state of this one.
     pub(crate) async fn restart(self) -> Self {
         self.handle.stop();
@@ -73,7 +85,7 @@ impl Server {
     async fn with_state(notifications: Notifications, state: Arc<MemoryState>) -> Self {
         let (set_hangs, hangs) = watch::channel(false);
         let router = Router::builder().with_storage(MemoryLog::new(), State { state: Arc::clone(&state), hangs });
-        let router = router.build().expect("a valid router");
+        let router = router.with_integration(chat()).build().expect("a valid router");
         let handle = router.handle();
         tokio::spawn(router.run());
         let status = Status::new(handle.clone()).with_notifications(notifications.with_clock(FixedClock)).with_alerts();
