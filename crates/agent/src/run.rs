@@ -42,6 +42,7 @@ pub(crate) async fn monitor(
     has_status_line: bool,
     screen: &Screen,
 ) -> Result<End, Failure> {
+    let former_pagers = reloader.former_pagers.clone();
     loop {
         let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
         let integrations = reloader.report_integrations(handle.clone());
@@ -59,6 +60,7 @@ pub(crate) async fn monitor(
                 reason = status => reason,
                 reason = beat => reason,
                 reason = integrations => reason,
+                never = former_pagers.run(&handle) => match never {},
                 reason = unusable::report::<&str>(&settings, &handle) => reason,
                 found = reloader.next(&handle) => {
                     next = Some(found);
@@ -66,14 +68,15 @@ pub(crate) async fn monitor(
                 }
             }
         };
-        match (Box::pin(session.run(screen, stop, task, async |_| {})).await, next) {
+        let before_stop = async |handle: &_| former_pagers.collect(handle).await;
+        match (Box::pin(session.run(screen, stop, task, before_stop)).await, next) {
             (Ok(end), Some(next)) if end.reason == RELOAD => session = reloader.finish(next),
             (Err(failure @ Failure::Router(_)), Some(next)) if reloader.has_shard() => {
                 // The agent continues as a standby, with the new configuration.
                 drop(reloader.finish(next));
                 return Err(failure);
             }
-            (end, _) => return end,
+            (end, _) => return end.inspect(|_| former_pagers.warn()),
         }
     }
 }

@@ -53,6 +53,8 @@ pub use clock::{Clock, SystemClock};
 pub use manual_clock::ManualClock;
 pub use path::expand_home;
 pub use random::Random;
+#[doc(hidden)]
+pub use secret::SecretFiles;
 pub use secret::{Revealed, Secret, SecretError, SecretErrorKind};
 #[cfg(feature = "time-zones")]
 pub use time_zone::TimeZone;

@@ -1,3 +1,5 @@
+mod recording;
+
 use std::fmt;
 use std::fs::File;
 use std::io::Read;
@@ -8,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
 
+pub use self::recording::SecretFiles;
 use crate::author::Author;
 use crate::exhaustion::Exhaustion;
 use crate::renewal::{InUse, LastGood};
@@ -30,7 +33,7 @@ enum Origin {
     Literal(Arc<Zeroizing<String>>),
     Env(Arc<str>),
     File(Arc<SecretFile>),
-    /// It was created for another user, and is never read again.
+    /// It was created for another user or from a recording, and is never read again.
     Fixed(Arc<Fixed>),
 }
 
@@ -93,8 +96,13 @@ impl Secret {
         }
         let new = || FILES.add(&path, SecretFile { path: path.clone(), last_good: OnceLock::new() });
         let secret = Self { origin: Origin::File(FILES.find(&path).unwrap_or_else(new)) };
+        if let Some(text) = recording::replayed(&path) {
+            return secret.fixed(Ok(text));
+        }
         // The first use of a pager's key can be weeks later. It reports any error.
-        let _ = secret.reveal();
+        if let Ok(Revealed(text)) = secret.reveal() {
+            recording::add(&path, text);
+        }
         secret
     }
 

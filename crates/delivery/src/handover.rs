@@ -13,9 +13,12 @@
 //! A single alert moves within its episode: the outbox sends a close, discards the delivered state, and passes the issue to the
 //! pipeline again. A member leaves its group, and a group that has lost all its members closes.
 //!
+//! The alerts of a pager's former key outlive its lane. `handover/former.rs` decides when they close.
+//!
 //! In `router/tests/router/simulation`, `model/edits.rs` compares the result with a fresh router, and `tenants.rs` checks which
 //! events pass to another name or key.
 
+mod former;
 mod owner;
 
 use std::borrow::Cow;
@@ -26,6 +29,7 @@ use tidegate_event::internal::{Addressee, is_own_or_raised};
 use tidegate_event::{IssueEvent, Name, Severity};
 use tidegate_sink::Keeps;
 
+pub use self::former::{Deliveries, Fate, FormerAlert};
 pub(crate) use self::owner::{Handover, Inheritance, Scope};
 use crate::Integration;
 use crate::lane::Fingerprint;

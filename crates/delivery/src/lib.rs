@@ -50,6 +50,7 @@ pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operato
 #[doc(hidden)]
 pub use self::{
     error::{chain, store_error},
+    handover::{Deliveries, Fate, FormerAlert},
     history::{
         ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Update, Worst,
         record_downtime,

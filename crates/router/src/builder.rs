@@ -22,9 +22,9 @@ use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
 use crate::lease::{FencedState, LeaseWatch};
 use crate::{
-    ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, LISTENER_UNAVAILABLE,
-    Lease, MuteWindow, Readings, Router, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
-    STORE_FAILING,
+    ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, FormerPagers, ISSUE_DIGEST, InhibitRule, Integration,
+    LISTENER_UNAVAILABLE, Lease, MuteWindow, Readings, Router, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// The kinds of issues that the router opens itself. No detector can have one of them.
@@ -77,6 +77,7 @@ pub struct RouterBuilder {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Random,
     pub(crate) readings: Readings,
+    pub(crate) former_pagers: FormerPagers,
     pub(crate) grace: Duration,
     pub(crate) reserve: usize,
     pub(crate) has_steady_issues: bool,
@@ -118,6 +119,7 @@ impl Default for RouterBuilder {
             clock: Arc::new(SystemClock::new()),
             random: Random::from_entropy(),
             readings: Readings::default(),
+            former_pagers: FormerPagers::default(),
             grace: Duration::from_secs(10),
             reserve: RESERVE_BYTES,
             has_steady_issues: true,
@@ -347,6 +349,13 @@ impl RouterBuilder {
     /// At the start, they get the limits of the new detectors, and lose the resources that no source names any more.
     pub fn with_readings(mut self, readings: Readings) -> Self {
         self.readings = readings;
+        self
+    }
+
+    /// Sets the removed pagers whose alerts the program closes, so that the router does not warn of them.
+    #[doc(hidden)]
+    pub fn with_former_pagers(mut self, pagers: FormerPagers) -> Self {
+        self.former_pagers = pagers;
         self
     }
 

@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tidegate_delivery::OpenDeliveries;
+use tidegate_delivery::{Fate, FormerAlert, OpenDeliveries};
 use tidegate_detect::{PendingIssue, RuleStatus};
 use tidegate_event::{Cursor, EpisodeId, Guide, IssueEvent, IssueKey, Labels, Name, Notification, Resource};
 use tidegate_store::{EventLog, StateStore};
@@ -63,6 +63,11 @@ pub(crate) enum Request {
     Cursor(Name, oneshot::Sender<Option<Cursor>>),
     Rules(oneshot::Sender<BTreeMap<Name, RuleStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
+    MissingRecipient(Box<Notification>, oneshot::Sender<Option<String>>),
+    /// The open alerts of these pagers.
+    PagerAlerts(Vec<Integration>, oneshot::Sender<Vec<FormerAlert>>),
+    /// The response is the index and the fate of the first one that need not wait.
+    ReleaseFormerAlert(Vec<Arc<FormerAlert>>, oneshot::Sender<Option<(usize, Fate)>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
     Pause(oneshot::Sender<bool>),
     CloseAndRemove(Name, oneshot::Sender<Result<(), RouterError>>),

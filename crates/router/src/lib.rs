@@ -72,6 +72,7 @@ mod builder;
 mod calls;
 mod demand;
 mod engine;
+mod former_pagers;
 mod guard;
 mod handle;
 mod intake_queue;
@@ -92,6 +93,8 @@ mod test_messages;
 pub use alert::{Alert, AlertSettings};
 pub use builder::{OWN_KINDS, RouterBuilder};
 pub use calls::Calls;
+#[doc(hidden)]
+pub use former_pagers::FormerPagers;
 pub use handle::{Handle, LogLines};
 pub use lease::Lease;
 pub use overrides::Overrides;

@@ -159,6 +159,17 @@ impl Receipt {
         serde_json::from_str(&self.json).map_err(ReceiptError::from)
     }
 
+    /// Returns the ID that the service has given to the alert. It reads the field `alert_id` of the sink's receipts.
+    ///
+    /// If the keys of an account [share their IDs](crate::Profile::with_shared_ids), it shows whether two keys have one alert.
+    pub fn alert_id(&self) -> Option<String> {
+        #[derive(Deserialize)]
+        struct Alert {
+            alert_id: String,
+        }
+        self.read::<Alert>().ok().map(|alert| alert.alert_id)
+    }
+
     /// Returns the JSON text.
     pub fn as_str(&self) -> &str {
         &self.json

@@ -1,6 +1,6 @@
 //! A secret that selects the recipient, such as a routing key, changes while an alert is open.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
@@ -34,11 +34,19 @@ async fn another_routing_key_or_webhook_receives_the_open_alerts() {
     set(&second);
     assert_contains(&site.succeed(&["reload"]), &["pager has another key or URL", "chat has another key or URL"]);
     wait_until("the alert after the reload", || is_sent(&second)).await;
+    let events = || {
+        let event =
+            |body: Value| format!("{} {}", body["event_action"], &body["routing_key"].as_str().expect("a key")[..1]);
+        let bodies = pagerduty.received().into_iter().map(|one| serde_json::from_slice(one.request.body()));
+        bodies.map(|body| event(body.expect("JSON")).replace('"', "")).collect::<Vec<_>>()
+    };
+    wait_until("the close with the former key", || agent.output().contains("closed an alert of the former key")).await;
     agent.stop().await;
 
     set(&third);
     let agent = site.start();
     wait_until("the alert after the restart", || is_sent(&third)).await;
     agent.stop().await;
-    assert_eq!((pagerduty.received().len(), slack.received().len()), (3, 3));
+    assert_eq!(events(), ["trigger a", "trigger b", "resolve a", "trigger c"]);
+    assert_eq!(slack.received().len(), 3);
 }

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use tidegate::base::SecretFiles;
 use tidegate::config::{
     ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry, UnreadableSetting,
 };
@@ -49,6 +50,8 @@ pub(crate) struct ConfigFile {
     pub(crate) created: Created,
     pub(crate) unreadable: Vec<UnreadableSetting>,
     pub(crate) catalog: Arc<Catalog>,
+    /// The secrets with which `integrations` were built.
+    pub(crate) secrets: SecretFiles,
 }
 
 impl ConfigFile {
@@ -116,17 +119,23 @@ impl Configuration {
 
     /// Builds a configuration whose unreadable settings are warnings.
     pub(crate) fn build_degraded(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
-        let plan = config.build_degraded(registry).map_err(Failure::Config)?;
-        Self::new(path, config, plan, registry)
+        let (plan, secrets) = SecretFiles::record(|| config.build_degraded(registry));
+        Self::new(path, config, plan.map_err(Failure::Config)?, secrets, registry)
     }
 
     fn build(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
-        let plan = config.build(registry).map_err(Failure::Config)?;
-        Self::new(path, config, plan, registry)
+        let (plan, secrets) = SecretFiles::record(|| config.build(registry));
+        Self::new(path, config, plan.map_err(Failure::Config)?, secrets, registry)
     }
 
     /// Adds the integrations in the state folder to the plan of a file.
-    fn new(path: &Path, config: Config, plan: Plan, registry: &Registry) -> Result<Self, Failure> {
+    fn new(
+        path: &Path,
+        config: Config,
+        plan: Plan,
+        secrets: SecretFiles,
+        registry: &Registry,
+    ) -> Result<Self, Failure> {
         let integrations = plan.integrations().to_vec();
         let created = Created::read(plan.storage().dir(), registry)?;
         let mut names = created.integrations.iter().map(|created| created.integration().name());
@@ -144,6 +153,7 @@ impl Configuration {
             created,
             unreadable,
             catalog: Arc::clone(plan.catalog()),
+            secrets,
         };
         Ok(Self { file: Some(file), plan })
     }

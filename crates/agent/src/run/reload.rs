@@ -2,6 +2,7 @@
 //! `--watch-config` when the file changes.
 
 mod moves;
+mod pagers;
 mod request;
 mod roles;
 
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use tidegate::config::{ChangedSection, Config, Difference, Plan, Storage};
 use tidegate::router::routing::FoundNames;
-use tidegate::router::{Handle, RouterBuilder, RouterError};
+use tidegate::router::{FormerPagers, Handle, RouterBuilder, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 use tidegate::store::{Space, StateStore as _};
@@ -92,6 +93,7 @@ pub(crate) struct Reloader {
     stores: Stores,
     tests: ScheduledTests,
     integrations: Integrations,
+    pub(super) former_pagers: FormerPagers,
     sockets: Sockets,
     /// The settings that the present session runs without.
     unusable: Vec<Unusable>,
@@ -129,6 +131,7 @@ impl Reloader {
             stores,
             tests,
             integrations,
+            former_pagers: FormerPagers::default(),
             sockets: Sockets::new(tls),
             unusable: Vec::new(),
             responder: watch::Sender::new(Responder::Starting),
@@ -228,6 +231,7 @@ impl Reloader {
         if changed.is_empty() && !matches!(cause, Cause::Request | Cause::Recovery) {
             return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
         }
+        let leaving = pagers::leaving(before, &file, &changed, &self.context.registry);
         let has_same_faults = file.unreadable == before.unreadable;
         let sockets =
             if cause.reads_files() { self.sockets.with_certificates_of(&plan)? } else { self.sockets.clone() };
@@ -243,7 +247,8 @@ impl Reloader {
         }
         // A secret file can change without its section.
         let new_addresses = file.new_addresses_since(self.file.as_ref().unwrap_or(&file));
-        let stays = is_live(&changed) && renewed.is_empty() && new_addresses.is_empty() && has_same_faults;
+        let has_same_keys = new_addresses.is_empty() && leaving.is_empty();
+        let stays = is_live(&changed) && renewed.is_empty() && has_same_keys && has_same_faults;
         let session = if stays && self.apply(handle, &plan, &changed, &mut applied).await {
             if ends_takeover {
                 handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
@@ -257,6 +262,7 @@ impl Reloader {
                 self.session(plan, sockets, Some(Addition::Inherited(handle.readings().clone()))).await
             };
             let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
+            self.former_pagers.set_leaving(leaving);
             Some(Session { deleted, ..session })
         };
         self.tests.replace(schedule);
@@ -352,9 +358,10 @@ impl Reloader {
     ) -> Result<Session, Failure> {
         let stores = self.stores.during(self.term.as_ref());
         let membership = self.membership_for(&plan);
+        let former_pagers = self.former_pagers.clone();
         let extend = move |router: RouterBuilder| match addition {
             Some(Addition::Report(report)) => router.with_detector(*report),
-            Some(Addition::Inherited(readings)) => router.with_readings(readings),
+            Some(Addition::Inherited(readings)) => router.with_readings(readings).with_former_pagers(former_pagers),
             None => router,
         };
         let session =

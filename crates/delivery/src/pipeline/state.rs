@@ -133,6 +133,17 @@ impl RecipientState {
         self.groups.listed(&group.key).filter_map(with_severity).collect()
     }
 
+    /// Returns the members that the events of a group list.
+    pub(crate) fn listed_members(&self, group: &IssueKey) -> impl Iterator<Item = &IssueKey> + use<'_> {
+        self.groups.listed(group)
+    }
+
+    /// Returns the progress of the alert for an issue: its own, or that of its group.
+    pub(crate) fn progress<'a>(&self, issue: &IssueEvent, lane: &'a AlertLane) -> Option<Progress<'a>> {
+        let own = lane.outbox.progress(issue).filter(|progress| !progress.delivered().in_digest);
+        own.or_else(|| self.groups.progress(&issue.key, &lane.outbox))
+    }
+
     /// Returns the delivery states of the open issues.
     #[doc(hidden)]
     pub fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {

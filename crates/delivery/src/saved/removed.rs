@@ -135,9 +135,10 @@ impl RemovedIntegrations {
         self.integrations.values_mut().for_each(|removed| removed.unrouted.clear());
     }
 
-    /// Logs those that may have open alerts.
-    pub fn warn(&self) {
-        for (integration, removed) in self.with_alerts().filter(|(_, removed)| removed.lane.keeps_alerts()) {
+    /// Logs those that may have open alerts, except for the integrations whose alerts the program closes.
+    pub fn warn(&self, closing: &BTreeSet<Name>) {
+        let stays_open = |(name, removed): &(&Name, &Removed)| removed.lane.keeps_alerts() && !closing.contains(*name);
+        for (integration, removed) in self.with_alerts().filter(stays_open) {
             tracing::warn!(%integration, destination = %removed.lane.destination, alerts = removed.alerts(),
                 "a removed integration may have open alerts; add it again to close them");
         }
@@ -195,6 +196,13 @@ impl RemovedIntegrations {
     /// Returns whether one of them may have open alerts.
     pub fn has_alerts(&self, integration: &str) -> bool {
         self.integrations.get(integration).is_some_and(|removed| removed.alerts() > 0)
+    }
+
+    /// Forgets an alert of one of them, so that its issue pages again if the integration returns. Returns the deletion.
+    pub fn forget_alert(&mut self, integration: &str, episode: EpisodeId) -> Option<Change> {
+        let record = format!("{ISSUES}{episode}");
+        self.integrations.get_mut(integration)?.events.remove(&record)?;
+        Some(Change::delete(Space::Key, format!("{integration}/{record}")))
     }
 
     /// Forgets one of them.

@@ -5,6 +5,7 @@ mod closing;
 mod commands;
 mod departure;
 mod drops;
+mod former_alerts;
 mod lines;
 mod links;
 mod open_issues;
@@ -48,10 +49,10 @@ use self::state::{Done, IntegrationState, Wake};
 use super::effects::Effects;
 use super::issues::Issues;
 use super::storage::StoreFault;
-use crate::RouterBuilder;
 use crate::lease::LeaseWatch;
 use crate::status::IntegrationStatus;
 use crate::stores::Stores;
+use crate::{FormerPagers, RouterBuilder};
 
 /// The end of a task of an integration.
 pub(super) type Finished = Result<Done, JoinError>;
@@ -87,6 +88,8 @@ pub(super) struct Integrations {
     /// The number of the last settings of an integration.
     settings: u64,
     removed: RemovedIntegrations,
+    /// Those whose alerts the program closes after a reload.
+    former_pagers: FormerPagers,
     /// The removed integrations and former destinations that still have running calls, or closes to send. The oldest is first.
     former: Vec<IntegrationState>,
     /// The removed integrations whose records are not deleted yet, each with the number of that save.
@@ -139,6 +142,7 @@ impl Integrations {
             random: parts.random.fork(),
             settings: 0,
             removed: removed.map_err(|error| failed("cannot read old integrations", error))?,
+            former_pagers: parts.former_pagers.clone(),
             former: Vec::new(),
             deleted_with: BTreeMap::new(),
             unclaimed_groups: groups,
@@ -159,7 +163,7 @@ impl Integrations {
 
     /// Closes the groups that no integration has claimed.
     pub(super) fn close_unclaimed_groups(&mut self) -> Effects {
-        self.removed.warn();
+        self.removed.warn(&self.former_pagers.names());
         let mut effects = Effects::default();
         effects
             .add_pipeline(std::mem::take(&mut self.unclaimed_groups).finish(&mut self.random, self.stores.clock.now()));

@@ -82,6 +82,15 @@ impl Engine {
                 let deleted = self.delete_cluster(&name, inbox).await;
                 self.request(reply, |_| deleted.map(|()| Requested::Close));
             }
+            Request::MissingRecipient(notification, reply) => drop(reply.send(self.missing_recipient(notification))),
+            Request::PagerAlerts(pagers, reply) => {
+                drop(reply.send(self.integrations.pager_alerts(&pagers, self.issues.ledger())));
+            }
+            Request::ReleaseFormerAlert(alerts, reply) => {
+                let (released, deletion) = self.integrations.release_former(&alerts, self.issues.ledger());
+                self.storage.add(deletion);
+                _ = reply.send(released);
+            }
             Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
         }
     }

@@ -25,6 +25,7 @@ mod failing_detectors;
 mod fallback;
 mod feed;
 mod format_1;
+mod former_pagers;
 mod group_recipients;
 mod handle;
 mod handovers;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, IssueState};
 
-use super::{Delivered, Outbox, Progress, Waiting};
+use super::{Delivered, Outbox, Waiting};
 use crate::lane::Subject;
 
 impl Outbox {
@@ -15,8 +15,7 @@ impl Outbox {
         let open: HashMap<_, _> = open.map(|issue| (issue.episode, issue)).collect();
         let mut closes = Self::new(self.integration.clone(), &self.profile, &self.policy);
         closes.issue_ids = self.issue_ids;
-        let alerts = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry));
-        for alert in alerts.filter(|alert| alert.key().is_some() && !alert.is_unseen()) {
+        for alert in self.all_episodes().filter(|alert| alert.key().is_some() && !alert.is_unseen()) {
             let Some(last) = alert.outgoing().or(open.get(&alert.episode()).copied()) else { continue };
             // An alert that has opened again since an earlier close needs another delivery ID.
             let salt = u64::MAX - u64::from(alert.delivered().all_attempts());

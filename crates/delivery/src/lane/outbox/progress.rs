@@ -35,10 +35,15 @@ impl Outbox {
         entries.filter_map(|entry| Some(Progress { entry, episode: entry.episodes.last()? }))
     }
 
+    /// Returns all episodes of the issues, groups and notifications.
+    pub(crate) fn all_episodes(&self) -> impl Iterator<Item = Progress<'_>> {
+        self.entries.iter().flat_map(|(_, entry)| Progress::all(entry))
+    }
+
     /// Returns whether the service has rejected events after `since`, and has accepted others after first rejecting each.
     pub(in crate::lane) fn rejects_only_some(&self, since: Option<DateTime<Utc>>) -> bool {
         let is_recent = |it: &Progress<'_>| it.rejected_at().is_some_and(|at| since.is_none_or(|since| at >= since));
-        let mut rejected = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry)).filter(is_recent).peekable();
+        let mut rejected = self.all_episodes().filter(is_recent).peekable();
         rejected.peek().is_some() && rejected.all(|it| it.delivered().is_rejected_alone)
     }
 
@@ -61,8 +66,7 @@ impl Outbox {
 
     /// Returns the notifications and closes that wait or are in flight.
     pub(in crate::lane) fn final_events(&self) -> impl Iterator<Item = &Arc<Event>> {
-        let episodes = self.entries.iter().flat_map(|(_, entry)| Progress::all(entry));
-        let waiting = episodes.filter_map(Progress::waiting);
+        let waiting = self.all_episodes().filter_map(Progress::waiting);
         waiting.filter(|waiting| waiting.issue().is_none_or(IssueEvent::is_closed)).map(|waiting| &waiting.event)
     }
 
