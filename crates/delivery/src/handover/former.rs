@@ -172,7 +172,9 @@ impl FormerAlert {
             Fate::Left => return None,
         };
         let id = DeliveryId::new(self.integration.name(), &format!("former/{}", close.episode));
-        Some(Delivery { id, event: Arc::new(close.into()), prior: self.receipt.clone(), maybe_applied: true })
+        // In doubt, a sink also closes a later alert with this ID, which can be the one that has replaced it.
+        let maybe_applied = fate == Fate::Resolved;
+        Some(Delivery { id, event: Arc::new(close.into()), prior: self.receipt.clone(), maybe_applied })
     }
 
     /// Returns the title of its alert.
