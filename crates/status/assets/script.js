@@ -12,6 +12,7 @@ const AUTHOR = "tidegate-author";
 const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const ZONED_CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "long" });
 const ZONE = CLOCK.resolvedOptions().timeZone;
+const LOGGED_OUT = new Error("the session has ended");
 
 /** @type {EventSource | undefined} */
 let changes;
@@ -26,8 +27,8 @@ let hasLostStream = false;
 
 /** Loads the current address again, and changes only what differs. */
 async function update() {
-  // A preview and the result of a form stay until the next visit.
-  const isStill = document.querySelector("main [data-still], main .notice[role]") !== null;
+  // A preview and a refusal stay until the next visit.
+  const isStill = document.querySelector("main[data-still]") !== null;
   isOutdated = isLoading;
   if (isLoading) return;
   isLoading = true;
@@ -36,9 +37,9 @@ async function update() {
     updatedAt = new Date();
     show(hasLostStream && changes?.readyState === EventSource.CONNECTING ? "Reconnecting" : "Live");
     setOffline(false);
-  } catch {
+  } catch (error) {
     show("Not up to date");
-    setOffline(true);
+    setOffline(true, error === LOGGED_OUT ? "Your session has ended. Submit the form or reload the page to log in." : undefined);
   } finally {
     isLoading = false;
     expectUpdate();
@@ -59,7 +60,11 @@ async function checkConnection() {
 /** @param {string} address */
 async function load(address) {
   const response = await request(address);
-  if (response.status === 401) location.reload(); // shows the login form
+  if (response.status === 401) {
+    // A reload shows the login form, but would discard the input of a form.
+    if (!document.querySelector("form[data-keep]")) location.reload();
+    throw LOGGED_OUT;
+  }
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   // The agent's page about an invalid filter, or about a cluster that was removed, is up to date.
   if (!response.ok && ![400, 404].includes(response.status)) throw new Error(response.statusText);
@@ -75,13 +80,14 @@ function expectUpdate() {
 /**
  * Shows or hides the warning that the page has old data.
  * @param {boolean} isOffline
+ * @param {string} [cause] The default is that the agent does not respond.
  */
-function setOffline(isOffline) {
+function setOffline(isOffline, cause) {
   const notice = document.getElementById("offline");
   if (!notice || isOffline === document.body.classList.contains("offline")) return;
   document.body.classList.toggle("offline", isOffline);
   const time = withLocalTimes(`${updatedAt.toISOString().slice(0, 19).replace("T", " ")} UTC`);
-  notice.textContent = isOffline ? `No update from the agent since ${time}. The current state is unknown.` : "";
+  notice.textContent = isOffline ? `${cause ?? `No update from the agent since ${time}.`} The current state is unknown.` : "";
   const prefix = "Not up to date · ";
   document.title = isOffline ? prefix + document.title : document.title.replace(prefix, "");
 }
@@ -105,12 +111,16 @@ function replace(page) {
   collapse(next);
   patch(main, next);
   document.title = page.title;
+  updateBulkLinks();
   // A row loses the focus when it moves.
   if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
 }
 
 /**
  * Makes a node equal to another. Nodes that stay keep their focus, their selected text and their input.
+ *
+ * An element with `data-keep` is neither changed nor removed. That is the result of a form, or a form that the visitor has begun
+ * to fill in, so that it applies to the issues that were shown at that time.
  * @param {Node} node
  * @param {Node} next
  */
@@ -125,14 +135,22 @@ function patch(node, next) {
   for (const child of node.childNodes) unused.set(identity(child), [...(unused.get(identity(child)) ?? []), child]);
   const children = [...next.childNodes].map((child) => {
     const existing = unused.get(identity(child))?.shift();
-    if (existing) patch(existing, child);
+    if (existing && !isKept(existing)) patch(existing, child);
     return existing ?? child;
   });
-  for (const child of [...unused.values()].flat()) child.remove();
+  for (const child of [...unused.values()].flat()) {
+    if (isKept(child)) children.splice([...node.childNodes].indexOf(child), 0, child);
+    else child.remove();
+  }
   children.forEach((child, index) => {
     const current = node.childNodes[index] ?? null;
     if (current !== child) node.insertBefore(child, current);
   });
+}
+
+/** @param {Node} node */
+function isKept(node) {
+  return node instanceof Element && node.hasAttribute("data-keep");
 }
 
 /**
@@ -243,24 +261,47 @@ function filterBox() {
   return box instanceof HTMLInputElement ? box : undefined;
 }
 
-function search() {
-  clearTimeout(typing);
+/** Returns the address of the list for the text in the filter box. */
+function searchAddress() {
   const address = new URL(location.href);
   for (const name of ["q", "cluster", "row", "after"]) address.searchParams.delete(name);
   const text = filterBox()?.value.trim();
   if (text) address.searchParams.set("q", text);
-  history.replaceState(null, "", address);
+  return address;
+}
+
+function stopTyping() {
+  clearTimeout(typing);
+  typing = undefined;
+}
+
+function search() {
+  stopTyping();
+  history.replaceState(null, "", searchAddress());
   update();
+}
+
+/** Points "Acknowledge all" and "Mute all" at the latest filter. The list shows it only after the next response. */
+function updateBulkLinks() {
+  const address = typing === undefined ? new URL(location.href) : searchAddress();
+  for (const link of document.querySelectorAll("#bulk a")) {
+    if (!(link instanceof HTMLAnchorElement)) continue;
+    // The address of a group has the episode in its path.
+    const group = new URL(link.href).searchParams.get("group");
+    if (group) address.searchParams.set("group", group);
+    link.search = address.search;
+  }
 }
 
 /** Shows the list of a new address. */
 function follow() {
-  clearTimeout(typing);
+  stopTyping();
   const box = filterBox();
   if (!box) return;
   const parameters = new URL(location.href).searchParams;
   if (parameters.has("cluster")) location.reload(); // the server turns it into a filter
   box.value = parameters.get("q") ?? "";
+  updateBulkLinks();
   update();
 }
 
@@ -308,6 +349,15 @@ document.addEventListener("input", (event) => {
   if (event.target !== filterBox()) return;
   clearTimeout(typing);
   typing = window.setTimeout(search, TYPING_PAUSE);
+  updateBulkLinks();
+});
+
+document.addEventListener("input", (event) => {
+  const field = event.target;
+  if (!(field instanceof HTMLInputElement || field instanceof HTMLSelectElement) || field.form?.method !== "post") return;
+  field.form.toggleAttribute("data-keep", true);
+  const preview = document.getElementById("preview");
+  if (preview && !["author", "reason"].includes(field.name)) preview.textContent = "Outdated preview: the form has changed";
 });
 
 document.addEventListener("click", (event) => {
@@ -333,7 +383,7 @@ document.addEventListener("submit", (event) => {
   const author = form.elements.namedItem("author");
   if (author instanceof HTMLInputElement) {
     // A button without a field for the name sends the last one.
-    if (author.type === "hidden") withStorage((storage) => (author.value = storage.getItem(AUTHOR) ?? ""));
+    if (author.type === "hidden") withStorage((storage) => (author.value ||= storage.getItem(AUTHOR) ?? ""));
     else withStorage((storage) => storage.setItem(AUTHOR, author.value));
   }
   // The request contains the form's data already, so disabling the button later has no effect on it.
@@ -357,10 +407,16 @@ window.addEventListener("pageshow", () => {
 
 for (const input of document.querySelectorAll("input")) {
   if (input.name === "author") withStorage((storage) => (input.value ||= storage.getItem(AUTHOR) ?? ""));
-  if (input.name === "zone") input.value = ZONE;
-  // With a known name, Enter confirms a preview. On a phone, the keyboard would cover it.
-  if (input.name === "author" && input.closest(".confirm:not(.plan)") && matchMedia("(hover: hover)").matches) input.focus();
 }
+// A start that the form has already stays in its zone, which the label then names.
+const zoneField = document.querySelector("form [data-zone]")?.closest("form")?.elements.namedItem("zone");
+if (zoneField instanceof HTMLInputElement) zoneField.value = ZONE;
+// With a known name, Enter confirms a preview, but not one after a refusal. On a phone, the keyboard would cover it.
+const nameBox = document.querySelector("main [role=alert]") ? null : document.querySelector(".confirm:not(.plan) #author");
+if (nameBox instanceof HTMLElement && matchMedia("(hover: hover)").matches) nameBox.focus();
+// The result of a form takes the address of its page, so that neither an update nor a reload submits the form again.
+const resultAddress = document.getElementById("result")?.dataset.address;
+if (resultAddress) history.replaceState(null, "", resultAddress);
 localize(document.body);
 collapse(document.body);
 document.body.classList.add("scripted");

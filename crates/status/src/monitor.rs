@@ -24,6 +24,7 @@ use crate::access::logins::Logins;
 use crate::access::visitor::Visitor;
 use crate::access::{self, Role};
 use crate::manual::Manual;
+use crate::page::refused::Drafts;
 use crate::proxy::ExternalUrl;
 use crate::response::Refusal;
 use crate::status_page::Reload;
@@ -48,6 +49,7 @@ pub(crate) struct Monitor {
     pub(crate) banner: Option<&'static str>,
     pub(crate) logins: Logins,
     pub(crate) external_url: ExternalUrl,
+    pub(crate) drafts: Drafts,
     clock: Arc<dyn Clock>,
     snapshot: Mutex<Option<Arc<Cached>>>,
     reads: Arc<Semaphore>,
@@ -109,6 +111,7 @@ impl Monitor {
             manual: page.manual.map(Manual::new),
             banner: page.banner,
             external_url: page.external_url,
+            drafts: Drafts::default(),
             clock: page.clock,
             snapshot: Mutex::default(),
             reads: Arc::new(Semaphore::new(MAX_READS)),

@@ -9,18 +9,21 @@ use axum::http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, LOCATION, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
 };
 use axum::http::{HeaderValue, Method, StatusCode, Uri};
-use axum::middleware::{Next, from_fn_with_state, map_response};
+use axum::middleware::{Next, from_fn_with_state, map_response, map_response_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use tidegate_event::Name;
 
 use crate::api::paging::{Page, Paging};
 use crate::api::{self, dead_letters, integrations, notifications};
+use crate::intake::read_body;
 use crate::monitor::Monitor;
 use crate::response::{Id, Refusal};
 use crate::{AgentRole, AgentStatus};
+use form::Form;
 use layout::Layout;
 use mutes::Muted;
+use refused::Draft;
 
 mod acknowledgements;
 mod capacity;
@@ -28,6 +31,7 @@ mod chart;
 mod clusters;
 mod coverage;
 mod docs;
+mod form;
 mod history;
 mod issue;
 pub(crate) mod layout;
@@ -37,6 +41,8 @@ mod logs;
 mod maintenance;
 mod markers;
 mod mutes;
+mod preview;
+pub(crate) mod refused;
 mod rules;
 mod selection;
 mod timeline;
@@ -47,6 +53,7 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; i
                       connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 /// The number of items on a page.
 const ITEMS: usize = 50;
+const DEAD_LETTERS: &str = "/integrations#dead-letters";
 
 type Shared = State<Arc<Monitor>>;
 type Html = Result<Response, Refusal>;
@@ -117,8 +124,8 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/rules/{name}", get(rules::rule))
         .route("/integrations", get(integrations))
         .route("/integrations/{name}/test", post(test).get(async || see("/integrations")))
-        .route("/dead-letters/{id}/retry", post(retry))
-        .route("/dead-letters/{id}/delete", post(delete))
+        .route("/dead-letters/{id}/retry", post(retry).get(async || see(DEAD_LETTERS)))
+        .route("/dead-letters/{id}/delete", post(delete).get(async || see(DEAD_LETTERS)))
         .route("/notifications", get(notifications))
         .route("/agents", get(agents))
         .route("/mutes", get(maintenance::list).post(mutes::add))
@@ -126,6 +133,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/mutes/new", get(mutes::form))
         .route("/mutes/{id}/end", post(maintenance::end).get(async || see("/mutes")))
         .route("/mutes/{id}/extend", post(maintenance::extend).get(async || see("/mutes")))
+        .route("/drafts/{id}", get(refused::resume))
         .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
         // The guide and the manual hold no data of the installation, so readers of an alert need no login.
         .route("/guide", get(guide))
@@ -133,33 +141,53 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/docs/", get(docs::show))
         .route("/docs/{*path}", get(docs::show))
         .route("/login", post(login::log_in).get(async || see("/")))
-        .route("/logout", post(login::log_out))
+        .route("/logout", post(login::log_out).get(async || see("/")))
         .route("/style.css", get(async move || asset("text/css; charset=utf-8", style)))
         .route("/script.js", get(async move || asset("text/javascript; charset=utf-8", script)))
+        .layer(map_response_with_state(Arc::clone(&monitor), show_refusal))
         .layer(from_fn_with_state(Arc::clone(&monitor), visit::with_root))
         .layer(map_response(protect))
         .with_state(monitor)
 }
 
-/// Shows the login form to browsers without a session.
+/// Checks the access, reads the form of a POST request, and shows each refusal as a page.
+///
+/// The address that a form is posted to must also accept GET, and lead to the page that shows the present state.
 async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response {
-    let (head, body) = request.into_parts();
-    match monitor.authorize(&head).await {
+    let (mut head, mut body) = request.into_parts();
+    let visitor = monitor.authorize(&head).await;
+    let mut draft = None;
+    // The form of another website is never shown again: one click would submit it.
+    if head.method == Method::POST && monitor.check_origin(&head.headers).is_ok() {
+        let form = match read_body(std::mem::take(&mut body)).await {
+            Ok(body) => Arc::new(Form::parse(&body)),
+            Err(refusal) => return still_error(&monitor, visitor.err().unwrap_or(refusal)),
+        };
+        head.extensions.insert(Arc::clone(&form));
+        draft = Some(Draft { action: visit::address(&head), form });
+    }
+    let is_get = head.method == Method::GET;
+    let refuse = |refusal| match draft {
+        Some(draft) => refused::show(&monitor, draft, refusal),
+        None if is_get => error(&monitor, refusal),
+        None => still_error(&monitor, refusal),
+    };
+    match visitor {
         Ok(visitor) => {
             let respond = async {
                 let mut response = next.run(Request::from_parts(head, body)).await;
-                match response.extensions_mut().remove::<Refusal>() {
-                    Some(refusal) => error(&monitor, refusal),
-                    None => response,
-                }
+                response.extensions_mut().remove::<Refusal>().map_or(response, refuse)
             };
             visitor.run(respond).await
         }
-        Err(refusal) if refusal.code == StatusCode::UNAUTHORIZED && head.method == Method::GET => {
-            login::page(&monitor, &head)
-        }
-        Err(refusal) => error(&monitor, refusal),
+        Err(refusal) if refusal.code == StatusCode::UNAUTHORIZED && is_get => login::page(&monitor, &head),
+        Err(refusal) => refuse(refusal),
     }
+}
+
+/// Shows the refusal of a login or a logout as a page.
+async fn show_refusal(State(monitor): Shared, mut response: Response) -> Response {
+    response.extensions_mut().remove::<Refusal>().map_or(response, |refusal| still_error(&monitor, refusal))
 }
 
 async fn protect(mut response: Response) -> Response {
@@ -187,6 +215,12 @@ fn error(monitor: &Monitor, refusal: Refusal) -> Response {
     (refusal.code, html(&page)).into_response()
 }
 
+/// Like [`error`], for a request that changes something.
+fn still_error(monitor: &Monitor, refusal: Refusal) -> Response {
+    let page = ErrorPage { layout: Layout::new(monitor, "Error").still(), reasons: refusal.reasons };
+    (refusal.code, html(&page)).into_response()
+}
+
 /// Sends the browser to another page, after a change.
 fn see(path: &str) -> Response {
     (StatusCode::SEE_OTHER, [(LOCATION, path)]).into_response()
@@ -209,11 +243,11 @@ async fn test(State(monitor): Shared, Id(name): Id) -> Html {
 }
 
 async fn retry(State(monitor): Shared, Id(id): Id) -> Html {
-    dead_letters::retry(&monitor, &id).await.map(|_| see("/integrations#dead-letters"))
+    dead_letters::retry(&monitor, &id).await.map(|_| see(DEAD_LETTERS))
 }
 
 async fn delete(State(monitor): Shared, Id(id): Id) -> Html {
-    dead_letters::delete(&monitor, &id).await.map(|()| see("/integrations#dead-letters"))
+    dead_letters::delete(&monitor, &id).await.map(|()| see(DEAD_LETTERS))
 }
 
 async fn notifications(State(monitor): Shared, uri: Uri) -> Html {

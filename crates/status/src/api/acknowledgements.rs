@@ -83,11 +83,24 @@ pub(crate) async fn take_back(monitor: &Monitor, episode: &str, name: &str) -> R
     monitor.acknowledge(monitor.handle.unacknowledge(parse(episode)?, author(Some(name))?)).await
 }
 
+/// Takes back the acknowledgements of the episodes that [`add_all`] would select.
+pub(crate) async fn take_back_all(
+    monitor: &Monitor,
+    episodes: &[(EpisodeId, Severity)],
+    name: &str,
+) -> Result<(), Refusal> {
+    let author = author(Some(name))?;
+    for batch in episodes.chunks(Handle::ACKNOWLEDGEMENT_BATCH) {
+        monitor.acknowledge(monitor.handle.unacknowledge_all(batch.iter().copied().collect(), &author)).await?;
+    }
+    Ok(())
+}
+
 pub(crate) async fn close(monitor: &Monitor, episode: &str, request: CloseRequest) -> Result<(), Refusal> {
     monitor.acknowledge(monitor.handle.close_stale(parse(episode)?, &author(request.author.as_deref())?)).await
 }
 
-fn parse(episode: &str) -> Result<EpisodeId, Refusal> {
+pub(crate) fn parse(episode: &str) -> Result<EpisodeId, Refusal> {
     deserialize_id(episode).ok_or_else(|| unknown_issue(episode))
 }
 

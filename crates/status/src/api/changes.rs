@@ -76,7 +76,7 @@ fn hash_of(snapshot: &Snapshot) -> u64 {
         (&one.name, std::mem::discriminant(&one.health), one.rejected).hash(&mut hasher);
     }
     for mute in &snapshot.mutes {
-        mute.id.hash(&mut hasher);
+        (&mute.id, mute.end).hash(&mut hasher);
     }
     snapshot.store_failing.hash(&mut hasher);
     hasher.finish()

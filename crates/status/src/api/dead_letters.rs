@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_base::Random;
-use tidegate_event::{Event, Name, time};
+use tidegate_event::{Event, Name, text, time};
 use tidegate_router::KeptLetter;
 use tidegate_sink::DeliveryId;
 
@@ -76,6 +76,11 @@ impl DeadLetter {
             Event::Log(record) => record.message.clone(),
             Event::Metric(sample) => format!("{} {}", sample.name, sample.value()),
         }
+    }
+
+    /// Returns the start of the [`summary`](Self::summary), which can have 64 KiB.
+    pub(crate) fn title(&self) -> String {
+        text::line(&self.summary(), 100)
     }
 
     fn new(KeptLetter { integration, letter, .. }: KeptLetter) -> Self {

@@ -4,7 +4,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{EpisodeId, Name, Resource, time};
+use tidegate_event::{EpisodeId, Name, Resource, figure, time};
 use tidegate_router::{Mute as Saved, NewMute};
 
 use super::integrations;
@@ -82,10 +82,22 @@ pub(crate) async fn end(monitor: &Monitor, id: &str, author: &str) -> Result<(),
     monitor.unmute(&find(monitor, id).await?.id, &visitor::author(author)).await
 }
 
-/// Moves the end of a mute.
-pub(crate) async fn extend(monitor: &Monitor, id: &str, duration: Duration, author: &str) -> Result<(), Refusal> {
+/// Moves the end of a mute, unless it differs from `seen_end`. So a repeated request extends the mute only once.
+pub(crate) async fn extend(
+    monitor: &Monitor,
+    id: &str,
+    seen_end: Option<&str>,
+    duration: Duration,
+    author: &str,
+) -> Result<(), Refusal> {
     let author = visitor::author(author);
-    let mute = find(monitor, id).await?.extended(duration, &author);
+    let mute = find(monitor, id).await?;
+    if seen_end.is_some_and(|seen| seen != time::format(mute.end)) {
+        let reason =
+            format!("the mute has changed since the page was loaded, and now ends at {}", figure::time(mute.end));
+        return Err(Refusal::new(StatusCode::CONFLICT, reason));
+    }
+    let mute = mute.extended(duration, &author);
     let until = mute.end;
     monitor.mute(mute).await?;
     tracing::info!(id, author, %until, "mute extended");

@@ -1,37 +1,51 @@
 //! The forms that acknowledge an issue, take that back, or close a stale issue.
 
-use axum::body::Body;
+use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
 
-use super::{Html, Shared, selection};
+use super::form::Submitted;
+use super::list::Query;
+use super::selection::{Action, Scope, Seen};
+use super::{Html, Shared};
 use crate::api::acknowledgements::{self, CloseRequest, Request};
-use crate::intake::read_body;
 use crate::response::Id;
 
-pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, body: Body) -> Html {
-    let body = read_body(body).await?;
-    let field =
-        |name: &str| form_urlencoded::parse(&body).find(|(key, _)| key == name).map(|(_, value)| value.into_owned());
-    let author = field("author").unwrap_or_default();
-    let request = Request { author: Some(author.clone()), note: field("note"), duration: None };
-    if field("undo").is_some() {
-        acknowledgements::take_back(&monitor, &episode, &author).await?;
-    } else if let Some(members) = field("episodes") {
-        acknowledgements::add_all(&monitor, &selection::episodes(&members)?, request).await?;
-    } else if let Some(seen) = field("severity") {
-        let invalid = |_| acknowledgements::invalid("`severity` must be info, warning, error or critical");
-        acknowledgements::add_up_to(&monitor, &episode, seen.parse().map_err(invalid)?, request).await?;
-    } else {
-        acknowledgements::add(&monitor, &episode, request).await?;
+pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, Extension(form): Submitted) -> Html {
+    let (author, id) = (form.text("author"), acknowledgements::parse(&episode)?);
+    let request =
+        Request { author: Some(author.to_owned()), note: form.get("note").map(str::to_owned), duration: None };
+    // The form of a group lists its members, and that of a single issue has its severity.
+    match (form.get("undo"), form.get("episodes"), form.get("severity")) {
+        (Some(_), Some(_), _) => {
+            let seen = Seen::read(&monitor, &form).await?;
+            acknowledgements::take_back_all(&monitor, &seen.0, author).await?;
+            seen.compare(&monitor, Action::Acknowledge).await?.check_open("take back")?;
+        }
+        (Some(_), None, _) => acknowledgements::take_back(&monitor, &episode, author).await?,
+        (None, Some(_), _) => {
+            let scope = Scope { query: Query::of_group(id), only: None };
+            if let Some(risen) = Seen::read(&monitor, &form).await?.acknowledge(&monitor, scope, form).await? {
+                return Ok(risen);
+            }
+        }
+        (None, None, Some(severity)) => {
+            let invalid = |_| acknowledgements::invalid("`severity` must be info, warning, error or critical");
+            let severity = severity.parse().map_err(invalid)?;
+            if let Err(refusal) = acknowledgements::add_up_to(&monitor, &episode, severity, request).await {
+                let scope = Scope { query: Query::default(), only: Some(episode) };
+                let comparison = Seen(vec![(id, severity)]).compare(&monitor, Action::Acknowledge).await.ok();
+                let risen = comparison.and_then(|comparison| comparison.show_risen(&monitor, scope, form));
+                return risen.map(|page| (refusal.code, page).into_response()).ok_or(refusal);
+            }
+        }
+        (None, None, None) => acknowledgements::add(&monitor, &episode, request).await?,
     }
     Ok(show_issue(Id(episode)).await)
 }
 
-pub(super) async fn close(State(monitor): Shared, Id(episode): Id, body: Body) -> Html {
-    let body = read_body(body).await?;
-    let author = form_urlencoded::parse(&body).find(|(key, _)| key == "author").unwrap_or_default().1.into_owned();
-    acknowledgements::close(&monitor, &episode, CloseRequest { author: Some(author) }).await?;
+pub(super) async fn close(State(monitor): Shared, Id(episode): Id, Extension(form): Submitted) -> Html {
+    acknowledgements::close(&monitor, &episode, CloseRequest { author: Some(form.text("author").to_owned()) }).await?;
     Ok(show_issue(Id(episode)).await)
 }
 

@@ -23,6 +23,8 @@ pub(super) struct Layout {
     pub(super) can_change: bool,
     /// The authenticated name of the visitor. Without it, forms have a field for the name.
     pub(super) user: Option<String>,
+    /// Whether live updates leave the page as it is, as for a preview or a refusal.
+    pub(super) is_still: bool,
     /// The pages that are not in the menu.
     hidden: [Option<&'static str>; 4],
     now: DateTime<Utc>,
@@ -51,6 +53,7 @@ impl Layout {
             has_visitor: visitor::exists(),
             can_change: !visitor::is_read_only(),
             user: visitor::name(),
+            is_still: false,
             hidden: [
                 monitor.handle.rule_names().is_empty().then_some("Rules"),
                 (!monitor.handle.has_notifications()).then_some("Notifications"),
@@ -59,6 +62,11 @@ impl Layout {
             ],
             now: monitor.now(),
         }
+    }
+
+    /// Turns the live updates off. They would load the address by GET, so a response to a POST request needs this.
+    pub(super) fn still(self) -> Self {
+        Self { is_still: true, ..self }
     }
 
     /// Returns the pages in the menu, with their paths.

@@ -1,4 +1,5 @@
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use askama::Template;
 use axum::extract::{Request, State};
@@ -7,56 +8,76 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 
+use super::form::Form;
+use super::refused::Draft;
 use super::{Html, Layout, Shared, html, see, visit};
 use crate::access::session;
 use crate::connections::Encrypted;
 use crate::intake::read_body;
 use crate::monitor::Monitor;
+use crate::response::Refusal;
 
 #[derive(Template)]
 #[template(path = "login.html")]
 struct LoginPage {
     layout: Layout,
-    /// The path of the page that is shown after the login.
+    /// The path of the page that is shown after the login, or the action of `form`.
     path: String,
+    /// The refused form that is shown again after the login.
+    form: Option<Arc<Form>>,
     /// Whether a link on another website leads here. Browsers send the session only after a reload then.
     is_foreign: bool,
-    error: Option<&'static str>,
+    reasons: Vec<String>,
+}
+
+impl LoginPage {
+    fn new(monitor: &Monitor, path: String, form: Option<Arc<Form>>) -> Self {
+        Self { layout: Layout::new(monitor, "Log in"), path, form, is_foreign: false, reasons: Vec::new() }
+    }
+
+    fn refuse(self, code: StatusCode, reasons: Vec<String>) -> Response {
+        (code, html(&Self { reasons, ..self })).into_response()
+    }
 }
 
 /// Shows the login form instead of the requested page.
 pub(super) fn page(monitor: &Monitor, head: &Parts) -> Response {
-    let path = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
     let is_foreign = head.headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site");
-    show(monitor, path, is_foreign, None)
+    let page = LoginPage { is_foreign, ..LoginPage::new(monitor, visit::address(head), None) };
+    page.refuse(StatusCode::UNAUTHORIZED, Vec::new())
 }
 
-fn show(monitor: &Monitor, path: String, is_foreign: bool, error: Option<&'static str>) -> Response {
-    let layout = Layout::new(monitor, "Log in");
-    (StatusCode::UNAUTHORIZED, html(&LoginPage { layout, path, is_foreign, error })).into_response()
+/// Shows the login form for a form that was submitted without a session, or without the permission.
+pub(super) fn before_form(monitor: &Monitor, draft: Draft, refusal: &Refusal) -> Response {
+    let reasons = match refusal.code {
+        StatusCode::UNAUTHORIZED => {
+            vec!["Your session has ended, so nothing was changed. Log in to continue.".to_owned()]
+        }
+        _ => refusal.reasons.clone(),
+    };
+    LoginPage::new(monitor, draft.action, Some(draft.form)).refuse(refusal.code, reasons)
 }
 
 /// Starts a session if the form has the right token.
 pub(super) async fn log_in(State(monitor): Shared, request: Request) -> Html {
     let (head, body) = request.into_parts();
     monitor.check_origin(&head.headers)?;
-    let body = read_body(body).await?;
-    let (mut found, mut path) = (String::new(), String::new());
-    for (name, value) in form_urlencoded::parse(&body) {
-        match &*name {
-            "token" => found = value.trim().to_owned(),
-            "path" => path = value.into_owned(),
-            _ => {}
-        }
-    }
+    let fields = Form::parse(&read_body(body).await?);
     if !monitor.has_token() {
         return Ok(see("/"));
     }
-    let Some(token) = monitor.logins.find(&found).await? else {
-        return Ok(show(&monitor, path, false, Some("Wrong token.")));
-    };
     // A form of another origin must not lead to another website.
-    let path = if is_own(&path) { path } else { "/".to_owned() };
+    let path = fields.get("path").filter(|path| is_own(path)).unwrap_or("/").to_owned();
+    let form = fields.get("form").map(|form| Arc::new(Form::parse(form.as_bytes())));
+    let wrong = || Refusal::new(StatusCode::UNAUTHORIZED, "Wrong token.");
+    let token = match monitor.logins.find(fields.text("token")).await.and_then(|token| token.ok_or_else(wrong)) {
+        Ok(token) => token,
+        Err(refusal) => return Ok(LoginPage::new(&monitor, path, form).refuse(refusal.code, refusal.reasons)),
+    };
+    let path = match form {
+        Some(form) => monitor.drafts.add(Draft { action: path, form }),
+        None => path,
+    };
     let cookie = session::start(&token, monitor.now(), &visit::root(), is_https(&head));
     Ok((StatusCode::SEE_OTHER, [(LOCATION, path), (SET_COOKIE, cookie)]).into_response())
 }

@@ -1,22 +1,24 @@
 //! The page of all mutes, and the forms that plan, extend and end one.
 
-use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use askama::Template;
-use axum::body::Body;
+use axum::Extension;
 use axum::extract::State;
-use axum::http::Uri;
+use axum::http::{StatusCode, Uri};
 use axum::response::IntoResponse;
 use tidegate_base::{TimeZone, parse_duration};
 use tidegate_event::{Name, time};
 use tidegate_router::{Mute, MuteWindow, NewMute};
 
-use super::selection::Preview;
+use super::form::{Form, Submitted};
+use super::preview::Preview;
 use super::{Html, ITEMS, Layout, Shared, html, list, mutes, see};
 use crate::api;
 use crate::api::acknowledgements::invalid;
 use crate::api::paging::{Page, Paging};
-use crate::intake::{quoted, read_body};
+use crate::intake::quoted;
 use crate::monitor::Monitor;
 use crate::response::{Id, Refusal};
 
@@ -34,9 +36,9 @@ struct MutesPage {
 #[template(path = "plan.html")]
 struct PlanPage {
     layout: Layout,
-    form: Form,
+    form: Arc<Form>,
     integrations: Vec<Name>,
-    error: Option<String>,
+    reasons: Vec<String>,
     preview: Option<Planned>,
 }
 
@@ -47,9 +49,6 @@ struct Planned {
     /// A probable mistake.
     note: Option<&'static str>,
 }
-
-/// The fields as they were typed.
-struct Form(HashMap<String, String>);
 
 pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
     let snapshot = monitor.snapshot().await?;
@@ -65,37 +64,33 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
 
 /// Shows the form, with a preview if the address has criteria.
 pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
-    let mut form = Form::parse(uri.query().unwrap_or_default().as_bytes());
-    let is_new = form.0.is_empty();
-    form.0.entry("duration".to_owned()).or_insert_with(|| "2h".to_owned());
+    let query = uri.query().unwrap_or_default();
+    let is_new = Form::parse(query.as_bytes()).is_empty();
+    let form = Form::parse(format!("{query}&duration=2h").as_bytes()); // a duration in the query comes first
     let preview = if is_new { Ok(None) } else { preview(&monitor, &form).await.map(Some) };
-    show(&monitor, form, preview).await
+    show(&monitor, Arc::new(form), preview).await
 }
 
-pub(super) async fn plan(State(monitor): Shared, body: Body) -> Html {
-    let form = Form::parse(&read_body(body).await?);
-    let added = async { api::mutes::add(&monitor, form.request()?).await };
+pub(super) async fn plan(State(monitor): Shared, Extension(form): Submitted) -> Html {
+    let added = async { api::mutes::add(&monitor, request(&form)?).await };
     match added.await {
         Ok(_) => Ok(see(PATH)),
-        Err(refusal) => show(&monitor, form, Err(refusal)).await,
+        // Unlike the general page for a refusal, this one offers a preview.
+        Err(refusal) => show(&monitor, form, Err(refusal.clone())).await.or(Err(refusal)),
     }
 }
 
-pub(super) async fn extend(State(monitor): Shared, Id(id): Id, body: Body) -> Html {
-    let form = Form::parse(&read_body(body).await?);
-    let duration =
-        parse_duration(form.text("duration")).map_err(|error| invalid(format!("invalid duration: {error}")))?;
-    api::mutes::extend(&monitor, &id, duration, form.author()).await.map(|()| see(PATH))
+pub(super) async fn extend(State(monitor): Shared, Id(id): Id, Extension(form): Submitted) -> Html {
+    api::mutes::extend(&monitor, &id, form.value("end"), duration(&form)?, author(&form)).await.map(|()| see(PATH))
 }
 
-pub(super) async fn end(State(monitor): Shared, Id(id): Id, body: Body) -> Html {
-    let form = Form::parse(&read_body(body).await?);
+pub(super) async fn end(State(monitor): Shared, Id(id): Id, Extension(form): Submitted) -> Html {
     let back = if form.text("back") == PATH { PATH } else { mutes::LIST };
-    api::mutes::end(&monitor, &id, form.author()).await.map(|()| see(back))
+    api::mutes::end(&monitor, &id, author(&form)).await.map(|()| see(back))
 }
 
 async fn preview(monitor: &Monitor, form: &Form) -> Result<Planned, Refusal> {
-    let mute = api::mutes::build(monitor, form.request()?).await?;
+    let mute = api::mutes::build(monitor, request(form)?).await?;
     mute.validate(monitor.now()).map_err(|error| invalid(error.to_string()))?;
     let note = mute.matcher.note(&api::mutes::known_nodes(monitor).await);
     let current = monitor.current().await?;
@@ -103,51 +98,55 @@ async fn preview(monitor: &Monitor, form: &Form) -> Result<Planned, Refusal> {
 }
 
 /// An error is shown above the form, so that the input is not lost.
-async fn show(monitor: &Monitor, form: Form, preview: Result<Option<Planned>, Refusal>) -> Html {
+async fn show(monitor: &Monitor, form: Arc<Form>, preview: Result<Option<Planned>, Refusal>) -> Html {
     let integrations = monitor.integrations().await?.iter().map(|one| one.name().clone()).collect();
-    let (code, error) = preview.as_ref().err().map(|refusal| (refusal.code, refusal.reasons.join("; "))).unzip();
-    let layout = Layout::new(monitor, "Mutes");
-    let page = PlanPage { layout, form, integrations, error, preview: preview.unwrap_or_default() };
-    Ok((code.unwrap_or_default(), html(&page)).into_response())
+    let (code, reasons, preview) = match preview {
+        Ok(preview) => (StatusCode::OK, Vec::new(), preview),
+        Err(refusal) => (refusal.code, refusal.reasons, None),
+    };
+    let layout = Layout::new(monitor, "Mutes").still();
+    Ok((code, html(&PlanPage { layout, form, integrations, reasons, preview })).into_response())
 }
 
-impl Form {
-    fn parse(fields: &[u8]) -> Self {
-        Self(form_urlencoded::parse(fields).into_owned().collect())
+impl PlanPage {
+    /// Returns the time zone in which the start was entered. Without one, the script sets that of the browser.
+    fn zone(&self) -> Option<&str> {
+        let zone = self.form.zone();
+        (self.form.value("start").is_some() && TimeZone::named(zone).is_some()).then_some(zone)
     }
 
-    fn text(&self, name: &str) -> &str {
-        self.0.get(name).map_or("", |text| text.trim())
+    /// Returns the chosen integration if it is not configured. Otherwise the list would select all integrations instead.
+    fn unknown_integration(&self) -> Option<&str> {
+        self.form.value("integration").filter(|chosen| self.integrations.iter().all(|name| **name != **chosen))
     }
+}
 
-    fn value(&self, name: &str) -> Option<&str> {
-        Some(self.text(name)).filter(|text| !text.is_empty())
-    }
+fn author(form: &Form) -> &str {
+    form.value("author").unwrap_or("a user of the status page")
+}
 
-    fn author(&self) -> &str {
-        self.value("author").unwrap_or("a user of the status page")
-    }
+fn duration(form: &Form) -> Result<Duration, Refusal> {
+    parse_duration(form.text("duration")).map_err(|error| invalid(format!("invalid duration: {error}")))
+}
 
-    fn request(&self) -> Result<NewMute, Refusal> {
-        let mut request = NewMute::default();
-        request.kind = self.value("kind").map(Name::from);
-        request.cluster = self.value("cluster").map(Name::from);
-        request.node = self.value("node").map(Name::from);
-        request.part = self.value("part").map(Name::from);
-        request.integration = self.value("integration").map(Name::from);
-        let labels = self.value("labels").map(str::parse).transpose();
-        request.labels = labels.map_err(|error| invalid(format!("invalid matchers: {error}")))?;
-        // The script sends the zone of the browser.
-        let zone = self.value("zone").unwrap_or("UTC");
-        let start = self.value("start").map(|start| {
-            let known = TimeZone::named(zone).ok_or_else(|| format!("unknown time zone {}", quoted(zone)))?;
-            time::parse_in(start, |local| known.to_utc(local))
-        });
-        request.start = start.transpose().map_err(|error| invalid(format!("invalid start: {error}")))?;
-        let duration = parse_duration(self.text("duration"));
-        request.duration = Some(duration.map_err(|error| invalid(format!("invalid duration: {error}")))?);
-        request.author = self.value("author").map(str::to_owned);
-        request.reason = self.value("reason").map(str::to_owned);
-        Ok(request)
-    }
+/// Reads the fields of a new mute.
+pub(super) fn request(form: &Form) -> Result<NewMute, Refusal> {
+    let mut request = NewMute::default();
+    request.kind = form.value("kind").map(Name::from);
+    request.cluster = form.value("cluster").map(Name::from);
+    request.node = form.value("node").map(Name::from);
+    request.part = form.value("part").map(Name::from);
+    request.integration = form.value("integration").map(Name::from);
+    let labels = form.value("labels").map(str::parse).transpose();
+    request.labels = labels.map_err(|error| invalid(format!("invalid matchers: {error}")))?;
+    let zone = form.zone();
+    let start = form.value("start").map(|start| {
+        let known = TimeZone::named(zone).ok_or_else(|| format!("unknown time zone {}", quoted(zone)))?;
+        time::parse_in(start, |local| known.to_utc(local))
+    });
+    request.start = start.transpose().map_err(|error| invalid(format!("invalid start: {error}")))?;
+    request.duration = Some(duration(form)?);
+    request.author = form.value("author").map(str::to_owned);
+    request.reason = form.value("reason").map(str::to_owned);
+    Ok(request)
 }

@@ -1,17 +1,16 @@
 //! The mutes next to an issue, a node or a cluster, and the short form for a new one.
 
 use askama::Template;
-use axum::body::Body;
+use axum::Extension;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
-use serde_json::{Map, Value};
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource};
 use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher, Selector, is_group};
 
-use super::selection::Preview;
-use super::{Html, Layout, Shared, html, list, see};
+use super::form::{Form, Submitted};
+use super::preview::Preview;
+use super::{Html, Layout, Shared, html, list, maintenance, see};
 use crate::api::mutes;
-use crate::intake::read_body;
 use crate::monitor::{Current, Deliveries};
 use crate::response::Refusal;
 
@@ -121,18 +120,11 @@ pub(super) fn query(matcher: &MuteMatcher) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(criteria).finish()
 }
 
-pub(super) async fn add(State(monitor): Shared, body: Body) -> Html {
-    let body = read_body(body).await?;
-    let mut fields = Map::new();
-    for (name, value) in form_urlencoded::parse(&body).filter(|(_, value)| !value.trim().is_empty()) {
-        if name == "issues" {
-            let criteria = form_urlencoded::parse(value.as_bytes());
-            fields.extend(criteria.map(|(name, value)| (name.into_owned(), value.into())));
-        } else {
-            fields.insert(name.into_owned(), value.into());
-        }
-    }
-    let request = serde_json::from_value(Value::Object(fields)).map_err(|error| mutes::invalid(&error))?;
+pub(super) async fn add(State(monitor): Shared, Extension(form): Submitted) -> Html {
+    let mut request = maintenance::request(&form)?;
+    // The names must be those of the preview. An empty one is refused, because it would match more without that criterion.
+    [request.kind, request.cluster, request.node, request.part] =
+        ["kind", "cluster", "node", "part"].map(|name| form.get(name).map(Name::from));
     mutes::add(&monitor, request).await.map(|_| see(LIST))
 }
 

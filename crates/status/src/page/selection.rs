@@ -1,179 +1,258 @@
 //! Acknowledges or mutes the issues of a row, or all that match.
 //!
-//! The form lists the issues and carries their episodes and severities. So an issue that opens after the preview is never
-//! affected, and one that rises is not acknowledged.
+//! The form lists the issues and carries their episodes and severities. So it never affects an issue that opens or rises after
+//! the preview.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
+use std::sync::Arc;
 
 use askama::Template;
-use axum::body::Body;
+use axum::Extension;
 use axum::extract::State;
-use axum::http::Uri;
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
 use tidegate_base::Random;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Severity};
 use tidegate_router::{IssueFilter, Mute, MuteMatcher};
 
+use super::form::{Form, Submitted};
 use super::list::{self, Found, Query};
+use super::preview::Preview;
 use super::{Html, Layout, Shared, html, mutes, see};
 use crate::access::visitor;
 use crate::api::acknowledgements::{self, invalid};
 use crate::api::deserialize_id;
-use crate::intake::{quoted, read_body};
+use crate::intake::quoted;
 use crate::monitor::Monitor;
 use crate::response::Refusal;
 
 /// The most episodes that fit into the body of a request.
 pub(super) const MAX_ISSUES: usize = 25_000;
-/// The most issues that a preview names.
-const NAMED: usize = 10;
 
-/// The issues that a change would cover, for the template `preview.html`.
-pub(super) struct Preview {
-    pub(super) count: usize,
-    /// The number of each kind and severity, the most severe first.
-    pub(super) kinds: Vec<(Severity, Name, usize)>,
-    pub(super) first: Vec<IssueEvent>,
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action {
+    Acknowledge,
+    Mute,
 }
 
-impl Preview {
-    /// `issues` are in the order of the list.
-    pub(super) fn new(issues: &[&IssueEvent]) -> Self {
-        let mut kinds: BTreeMap<_, usize> = BTreeMap::new();
-        for issue in issues {
-            *kinds.entry((issue.severity, issue.key.kind())).or_default() += 1;
-        }
-        let kinds = kinds.into_iter().rev().map(|((severity, kind), count)| (severity, kind.clone(), count));
-        let first = issues.iter().take(NAMED).map(|issue| (*issue).clone()).collect();
-        Self { count: issues.len(), kinds: kinds.collect(), first }
-    }
+/// The part of the list that a preview was opened for.
+pub(super) struct Scope {
+    /// The query of the list. It is written anew, so a form cannot redirect to another page.
+    pub(super) query: Query,
+    /// The ID of a row.
+    pub(super) only: Option<String>,
+}
+
+/// The issues that a form applies to.
+struct Selection {
+    preview: Preview,
+    /// The value of the field `episodes`.
+    episodes: String,
+    /// The criteria for a mute that also covers later issues.
+    criteria: Option<String>,
+}
+
+/// The episodes of a submitted form, with the severities that the visitor has seen.
+pub(super) struct Seen(pub(super) Vec<(EpisodeId, Severity)>);
+
+/// The present state of the [`Seen`] issues.
+pub(super) struct Comparison {
+    action: Action,
+    /// The seen episodes that have not risen, with the criteria that the open ones share; `None` if none of them is open.
+    unchanged: Option<MuteMatcher>,
+    /// The issues whose severity has risen, with an example such as `from warning to critical`.
+    risen: Option<(Selection, String)>,
 }
 
 #[derive(Template)]
 #[template(path = "selection.html")]
 struct SelectionPage {
     layout: Layout,
-    is_mute: bool,
-    preview: Preview,
-    /// Whether the previous form has skipped these issues, because their severity has risen.
-    has_risen: bool,
-    /// The value of the field `episodes`.
-    episodes: String,
-    /// The query of the list.
-    back: String,
-    /// The criteria for a mute that also covers later issues.
-    criteria: Option<String>,
+    action: Action,
+    scope: Scope,
+    selection: Selection,
+    /// The previous form, which has skipped these issues; otherwise empty.
+    form: Arc<Form>,
+    /// Why it has skipped them.
+    reasons: Vec<String>,
 }
 
-impl SelectionPage {
-    fn new(layout: Layout, is_mute: bool, issues: &[&IssueEvent], query: &Query) -> Self {
+pub(super) async fn acknowledge_form(State(monitor): Shared, uri: Uri) -> Html {
+    show(&monitor, &uri, Action::Acknowledge).await
+}
+
+pub(super) async fn mute_form(State(monitor): Shared, uri: Uri) -> Html {
+    show(&monitor, &uri, Action::Mute).await
+}
+
+async fn show(monitor: &Monitor, uri: &Uri, action: Action) -> Html {
+    let scope = Scope::new(Query::parse(uri)?, uri);
+    let filter: IssueFilter = scope.query.text.parse().map_err(|error| invalid(format!("invalid filter: {error}")))?;
+    let current = monitor.current().await?;
+    let read = async move |_| {
+        let found = Found::new(&current, &[], &scope.query, &filter);
+        let mut issues = scope.only.as_ref().map_or_else(|| found.issues.clone(), |id| found.members(id));
+        issues.retain(|issue| action.applies_to(issue));
+        Ok((Selection::new(&issues), scope))
+    };
+    let (selection, scope) = monitor.read(read).await?;
+    if selection.preview.count > MAX_ISSUES {
+        let count = selection.preview.count;
+        return Err(invalid(format!("{count} issues match, and the maximum is {MAX_ISSUES}; narrow the filter")));
+    }
+    let layout = action.layout(monitor);
+    Ok(html(&SelectionPage { layout, action, scope, selection, form: Arc::default(), reasons: Vec::new() }))
+}
+
+pub(super) async fn acknowledge(State(monitor): Shared, uri: Uri, Extension(form): Submitted) -> Html {
+    let scope = Scope::of_form(&form, &uri)?;
+    let list = scope.list();
+    let risen = Seen::read(&monitor, &form).await?.acknowledge(&monitor, scope, form).await?;
+    Ok(risen.unwrap_or_else(|| see(&list)))
+}
+
+pub(super) async fn mute(State(monitor): Shared, uri: Uri, Extension(form): Submitted) -> Html {
+    let scope = Scope::of_form(&form, &uri)?;
+    let seen = Seen::read(&monitor, &form).await?;
+    let now = monitor.now();
+    let end = acknowledgements::end(now, form.text("duration"), "")?;
+    let mut comparison = seen.compare(&monitor, Action::Mute).await?;
+    comparison.check_open("mute")?;
+    if let Some(matcher) = comparison.unchanged.take() {
+        let id = format!("{:08x}", Random::from_entropy().below(1 << 32));
+        let author = visitor::author(form.text("author"));
+        monitor.mute(Mute::new(id, matcher, now, end).with_author(&author).with_reason(form.text("reason"))).await?;
+    }
+    let list = scope.list();
+    Ok(comparison.show_risen(&monitor, scope, form).unwrap_or_else(|| see(&list)))
+}
+
+impl Action {
+    fn applies_to(self, issue: &IssueEvent) -> bool {
+        self == Self::Mute || issue.acknowledgement().is_none()
+    }
+
+    fn layout(self, monitor: &Monitor) -> Layout {
+        Layout::new(monitor, if self == Self::Mute { "Mute" } else { "Acknowledge" }).still()
+    }
+}
+
+impl Scope {
+    fn new(query: Query, uri: &Uri) -> Self {
+        let address = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
+        Self { query, only: address.into_owned().find(|(name, _)| name == "only").map(|(_, id)| id) }
+    }
+
+    fn of_form(form: &Form, uri: &Uri) -> Result<Self, Refusal> {
+        Ok(Self::new(Query::from_text(form.text("back").trim_start_matches('?'))?, uri))
+    }
+
+    /// Returns the query of the preview. Its form has it too, so that the address of a refusal leads to the same filter.
+    fn link(&self) -> String {
+        self.only.as_ref().map_or_else(|| self.query.link(), |id| self.query.link_to_action(id))
+    }
+
+    /// Returns the path of the list.
+    fn list(&self) -> String {
+        format!("/{}", self.query.link())
+    }
+
+    /// Describes the filter: `cluster=orders; severity critical`.
+    fn describe(&self) -> String {
+        let mut parts = self.query.conditions();
+        if self.only.is_some() {
+            parts.push("the selected row".to_owned());
+        }
+        if parts.is_empty() { "none".to_owned() } else { parts.join("; ") }
+    }
+}
+
+impl Selection {
+    /// `issues` are in the order of the list.
+    fn new(issues: &[&IssueEvent]) -> Self {
         let criteria = Some(shared_criteria(issues)).filter(|criteria| !criteria.is_empty());
         Self {
-            layout,
-            is_mute,
             preview: Preview::new(issues),
-            has_risen: false,
             episodes: episodes_field(issues),
-            back: query.link(),
             criteria: criteria.as_ref().map(mutes::query),
         }
     }
 }
 
-/// A submitted form.
-struct Form {
-    /// With their severities in the preview.
-    episodes: Vec<(EpisodeId, Severity)>,
-    /// The query of the list. It is written anew, so the form cannot redirect to another page.
-    back: Query,
-    fields: HashMap<String, String>,
-}
-
-impl Form {
-    /// Parses the form in a blocking thread, because it can have a megabyte.
-    async fn read(monitor: &Monitor, body: Body) -> Result<Self, Refusal> {
-        let body = read_body(body).await?;
-        monitor.read(async move |_| Ok(Self::parse(&body))).await?
+impl Seen {
+    /// Parses the field `episodes` in a blocking thread, because it can have a megabyte.
+    pub(super) async fn read(monitor: &Monitor, form: &Arc<Form>) -> Result<Self, Refusal> {
+        let form = Arc::clone(form);
+        monitor.read(async move |_| Ok(episodes(form.text("episodes")).map(Self))).await?
     }
 
-    fn parse(body: &[u8]) -> Result<Self, Refusal> {
-        let mut fields: HashMap<_, _> = form_urlencoded::parse(body).into_owned().collect();
-        let back = Query::from_text(fields.remove("back").unwrap_or_default().trim_start_matches('?'))?;
-        let episodes = episodes(&fields.remove("episodes").unwrap_or_default())?;
-        Ok(Self { episodes, back, fields })
+    /// Acknowledges the issues that have not risen. Returns the preview of the others, if there are any.
+    pub(super) async fn acknowledge(
+        self,
+        monitor: &Monitor,
+        scope: Scope,
+        form: Arc<Form>,
+    ) -> Result<Option<Response>, Refusal> {
+        let text = |name| Some(form.text(name).to_owned());
+        let request = acknowledgements::Request { author: text("author"), note: text("note"), duration: None };
+        acknowledgements::add_all(monitor, &self.0, request).await?;
+        let comparison = self.compare(monitor, Action::Acknowledge).await?;
+        comparison.check_open("acknowledge")?;
+        Ok(comparison.show_risen(monitor, scope, form))
     }
 
-    fn text(&self, name: &str) -> String {
-        self.fields.get(name).cloned().unwrap_or_default()
+    pub(super) async fn compare(self, monitor: &Monitor, action: Action) -> Result<Comparison, Refusal> {
+        monitor.forget_snapshot().await;
+        let snapshot = monitor.snapshot().await?;
+        let compare = async move |_| {
+            let mut seen: HashMap<_, _> = self.0.into_iter().collect();
+            let (mut unchanged, mut risen) = (Vec::new(), Vec::new());
+            for issue in &snapshot.issues {
+                match seen.get(&issue.episode) {
+                    Some(severity) if issue.severity > *severity && action.applies_to(issue) => risen.push(issue),
+                    Some(_) => unchanged.push(issue),
+                    None => {}
+                }
+            }
+            risen.sort_by_cached_key(|issue| list::rank(issue));
+            let rise = risen.first().and_then(|first| Some((*seen.get(&first.episode)?, first.severity)));
+            for issue in &risen {
+                seen.remove(&issue.episode);
+            }
+            // The criteria only name the issues in the list of mutes.
+            let matcher = shared_criteria(&unchanged).with_episodes(seen);
+            Ok(Comparison {
+                action,
+                unchanged: (!unchanged.is_empty()).then_some(matcher),
+                risen: rise.map(|(from, to)| (Selection::new(&risen), format!("from {from} to {to}"))),
+            })
+        };
+        monitor.read(compare).await
     }
 }
 
-pub(super) async fn acknowledge_form(State(monitor): Shared, uri: Uri) -> Html {
-    form(&monitor, &uri, false).await
-}
-
-pub(super) async fn mute_form(State(monitor): Shared, uri: Uri) -> Html {
-    form(&monitor, &uri, true).await
-}
-
-async fn form(monitor: &Monitor, uri: &Uri, is_mute: bool) -> Html {
-    let query = Query::parse(uri)?;
-    let filter: IssueFilter = query.text.parse().map_err(|error| invalid(format!("invalid filter: {error}")))?;
-    let only = field(uri.query().unwrap_or_default().as_bytes(), "only");
-    let layout = Layout::new(monitor, if is_mute { "Mute" } else { "Acknowledge" });
-    let current = monitor.current().await?;
-    let read = async move |_| {
-        let found = Found::new(&current, &[], &query, &filter);
-        let mut issues = only.map_or_else(|| found.issues.clone(), |id| found.members(&id));
-        issues.retain(|issue| is_mute || issue.acknowledgement().is_none());
-        Ok(SelectionPage::new(layout, is_mute, &issues, &query))
-    };
-    let page = monitor.read(read).await?;
-    if page.preview.count > MAX_ISSUES {
-        let count = page.preview.count;
-        return Err(invalid(format!("{count} issues match, and the maximum is {MAX_ISSUES}; narrow the filter")));
+impl Comparison {
+    /// Refuses the action if all issues have closed.
+    pub(super) fn check_open(&self, verb: &str) -> Result<(), Refusal> {
+        if self.unchanged.is_some() || self.risen.is_some() {
+            return Ok(());
+        }
+        Err(Refusal::new(StatusCode::NOT_FOUND, format!("these issues have closed, so there is nothing to {verb}")))
     }
-    Ok(html(&page))
-}
 
-pub(super) async fn acknowledge(State(monitor): Shared, body: Body) -> Html {
-    let form = Form::read(&monitor, body).await?;
-    let request =
-        acknowledgements::Request { author: Some(form.text("author")), note: Some(form.text("note")), duration: None };
-    acknowledgements::add_all(&monitor, &form.episodes, request).await?;
-    let layout = Layout::new(&monitor, "Acknowledge");
-    let snapshot = monitor.snapshot().await?;
-    let find_risen = async move |_| {
-        let seen: HashMap<_, _> = form.episodes.into_iter().collect();
-        let has_risen = |issue: &&IssueEvent| seen.get(&issue.episode).is_some_and(|seen| issue.severity > *seen);
-        let unacknowledged = snapshot.issues.iter().filter(|issue| issue.acknowledgement().is_none());
-        let mut risen: Vec<_> = unacknowledged.filter(has_risen).collect();
-        risen.sort_by_cached_key(|issue| list::rank(issue));
-        Ok(SelectionPage { has_risen: true, ..SelectionPage::new(layout, false, &risen, &form.back) })
-    };
-    let page = monitor.read(find_risen).await?;
-    Ok(if page.preview.count == 0 { see(&format!("/{}", page.back)) } else { html(&page) })
-}
-
-pub(super) async fn mute(State(monitor): Shared, body: Body) -> Html {
-    let mut form = Form::read(&monitor, body).await?;
-    let now = monitor.now();
-    let end = acknowledgements::end(now, &form.text("duration"), "")?;
-    let snapshot = monitor.snapshot().await?;
-    let episodes = std::mem::take(&mut form.episodes);
-    let find_open = async move |_| {
-        let seen: BTreeSet<_> = episodes.iter().map(|(episode, _)| *episode).collect();
-        let issues: Vec<_> = snapshot.issues.iter().filter(|issue| seen.contains(&issue.episode)).collect();
-        // The criteria only name the issues in the list of mutes.
-        let matcher = shared_criteria(&issues).with_episodes(episodes);
-        Ok((!issues.is_empty()).then_some(matcher))
-    };
-    let matcher = monitor.read(find_open).await?;
-    let matcher = matcher.ok_or_else(|| invalid("these issues have closed, so there is nothing to mute"))?;
-    let id = format!("{:08x}", Random::from_entropy().below(1 << 32));
-    let author = visitor::author(&form.text("author"));
-    let mute = Mute::new(id, matcher, now, end).with_author(&author).with_reason(&form.text("reason"));
-    monitor.mute(mute).await?;
-    Ok(see(&format!("/{}", form.back.link())))
+    /// Returns the preview of the issues that have risen, with the input of `form`; `None` if there are none.
+    pub(super) fn show_risen(self, monitor: &Monitor, scope: Scope, form: Arc<Form>) -> Option<Response> {
+        let action = self.action;
+        let (selection, rise) = self.risen?;
+        let done = if action == Action::Mute { "muted" } else { "acknowledged" };
+        let reason = match selection.preview.count {
+            1 => format!("1 issue was not {done}: the severity has risen {rise}."),
+            count => format!("{count} issues were not {done}: their severity has risen, for example {rise}."),
+        };
+        let page =
+            SelectionPage { layout: action.layout(monitor), action, scope, selection, form, reasons: vec![reason] };
+        Some((StatusCode::CONFLICT, html(&page)).into_response())
+    }
 }
 
 /// Returns the kind, the cluster and the node, each if all issues have the same.
@@ -189,10 +268,6 @@ fn shared_criteria(issues: &[&IssueEvent]) -> MuteMatcher {
     matcher
 }
 
-fn field(form: &[u8], name: &str) -> Option<String> {
-    form_urlencoded::parse(form).find(|(key, _)| key == name).map(|(_, value)| value.into_owned())
-}
-
 /// Returns each severity, followed by the episodes that have it. Spaces separate them.
 pub(super) fn episodes_field(issues: &[&IssueEvent]) -> String {
     let mut words = Vec::new();
@@ -204,10 +279,10 @@ pub(super) fn episodes_field(issues: &[&IssueEvent]) -> String {
     words.join(" ")
 }
 
-/// Reads the field `episodes`.
-pub(super) fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal> {
+/// Reads the field `episodes`. Those before the first severity have no limit, like an acknowledgement in the API.
+fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal> {
     let mut episodes = Vec::new();
-    let mut severity = Severity::Info;
+    let mut severity = Severity::Critical;
     for word in text.split_whitespace() {
         if let Some(episode) = deserialize_id(word) {
             episodes.push((episode, severity));

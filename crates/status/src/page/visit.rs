@@ -3,6 +3,7 @@
 use axum::extract::{NestedPath, Request, State};
 use axum::http::HeaderValue;
 use axum::http::header::LOCATION;
+use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
 
@@ -47,6 +48,11 @@ pub(super) async fn with_root(State(monitor): Shared, request: Request, next: Ne
 /// Returns the sub-path of the current request, without a final slash.
 pub(super) fn root() -> String {
     link("")
+}
+
+/// Returns the path and the query of a request, without the sub-path.
+pub(super) fn address(head: &Parts) -> String {
+    head.uri.path_and_query().map(ToString::to_string).unwrap_or_default()
 }
 
 /// Returns `path` below the sub-path of the current request.

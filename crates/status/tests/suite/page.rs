@@ -17,6 +17,7 @@ mod mutes;
 mod proxy;
 mod reach;
 mod read_only;
+mod refusals;
 mod rules;
 pub(crate) mod site;
 mod stale;

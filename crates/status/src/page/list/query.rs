@@ -61,6 +61,11 @@ impl Query {
         Self::from_text(uri.query().unwrap_or_default())
     }
 
+    /// Returns the query for the members of a group.
+    pub(in crate::page) fn of_group(episode: EpisodeId) -> Self {
+        Self { group: Some(episode), ..Self::default() }
+    }
+
     /// Ignores unknown parameters, which proxies and chats add to links.
     pub(in crate::page) fn from_text(text: &str) -> Result<Self, Refusal> {
         let mut query = Self::default();
@@ -100,6 +105,18 @@ impl Query {
     /// Returns whether the view is limited to some of its issues.
     pub(super) fn is_narrowed(&self) -> bool {
         !self.text.is_empty() || self.severity.is_some() || self.row.is_some()
+    }
+
+    /// Describes each condition that an issue must meet, apart from being open.
+    pub(in crate::page) fn conditions(&self) -> Vec<String> {
+        let conditions = [
+            (!self.text.is_empty()).then(|| self.text.clone()),
+            self.severity.map(|severity| format!("severity {severity}")),
+            (self.view != View::Open).then(|| format!("{} issues", self.view.as_str())),
+            self.group.map(|_| "the members of the group".to_owned()),
+            self.row.as_ref().map(|_| "the members of one row".to_owned()),
+        ];
+        conditions.into_iter().flatten().collect()
     }
 
     /// Returns the query with its `?`, or nothing for the default.
@@ -175,9 +192,10 @@ impl Query {
     }
 
     /// Returns the query of a form for the issues of one row, from which the browser returns to this list.
-    pub(super) fn link_to_action(&self, id: &str) -> String {
+    pub(in crate::page) fn link_to_action(&self, id: &str) -> String {
         let link = self.link();
         let separator = if link.is_empty() { '?' } else { '&' };
+        let id: String = form_urlencoded::byte_serialize(id.as_bytes()).collect();
         format!("{link}{separator}only={id}")
     }
 }

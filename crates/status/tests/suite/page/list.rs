@@ -19,7 +19,7 @@ pub(super) async fn fire(site: &Site, name: &str, hosts: Range<usize>) {
 }
 
 /// Returns the value of the first attribute that begins with `start`, after the text `after`.
-fn attribute(page: &str, after: &str, start: &str) -> String {
+pub(super) fn attribute(page: &str, after: &str, start: &str) -> String {
     let rest = page.split_once(after).unwrap_or_else(|| panic!("{after} is not in {page}")).1;
     let index = rest.find(&format!("\"{start}")).unwrap_or_else(|| panic!("{start} is not in {rest}"));
     rest[index + 1..].split('"').next().expect("a value").replace("&#38;", "&")

@@ -66,7 +66,7 @@ impl Site {
         Self::serve(Self::router([EventKind::Issue, EventKind::Notification]), StatusPage::new(), |status| status).await
     }
 
-    fn router(rejected: impl Into<EventKinds>) -> RouterBuilder {
+    pub(crate) fn router(rejected: impl Into<EventKinds>) -> RouterBuilder {
         let subscription = || Subscription::new([EventKind::Issue, EventKind::Notification]);
         let integration = |name: &str, answer| Integration::new(name, service(name, answer), subscription());
         let quiet = integration("quiet", || Ok(Outcome::Accepted(None)));
