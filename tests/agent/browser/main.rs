@@ -1,5 +1,5 @@
-//! Starts a simulated cluster and runs `page.mjs` and `demo.mjs`, which use the agent's status page in a browser. `run`
-//! installs what this needs.
+//! Starts a simulated cluster and runs `page.mjs`, `forms.mjs` and `demo.mjs`, which use the agent's status page in a
+//! browser. `run` installs what this needs.
 
 use std::process::Command;
 use std::time::Duration;
@@ -36,7 +36,7 @@ async fn the_status_page_works_in_a_browser() {
     let mut tests = Command::new("node");
     tests.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/agent/browser"));
     // The time limit also applies to a whole file. One test measures a time, so the files run one after the other.
-    tests.args(["--test", "--test-timeout=600000", "--test-concurrency=1", "page.mjs", "demo.mjs"]);
+    tests.args(["--test", "--test-timeout=1200000", "--test-concurrency=1", "page.mjs", "forms.mjs", "demo.mjs"]);
     tests.env("TIDEGATE", env!("CARGO_BIN_EXE_tidegate"));
     tests.env("NODES", nodes.urls().join(","));
     tests.env("KILL_LAST_NODE", kill_switch.url());

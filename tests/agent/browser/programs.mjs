@@ -1,6 +1,6 @@
 // Starts the programs that the browser tests and the pictures of the README need.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
@@ -95,8 +95,25 @@ export async function stopAll() {
  * Starts `tidegate run`, and returns the URL of its status page.
  * @param {string} config
  */
-export async function startAgent(config) {
-  const output = start(variable("TIDEGATE"), ["run"], { "tidegate.toml": config });
+export function startAgent(config) {
+  return urlOf(start(variable("TIDEGATE"), ["run"], { "tidegate.toml": config }));
+}
+
+/**
+ * Like `startAgent`. Also returns a function that makes all writes to files fail, as on a full disk, or work again.
+ * @param {string} config
+ */
+export async function startAgentWithFaults(config) {
+  // Without the trap, a write beyond the size limit would end the process.
+  const output = start("sh", ["-c", 'trap "" XFSZ; exec "$0" run', variable("TIDEGATE")], { "tidegate.toml": config });
+  const { pid } = started[started.length - 1];
+  const setWritable = (/** @type {boolean} */ isWritable) =>
+    void execFileSync("prlimit", [`--pid=${pid}`, `--fsize=${isWritable ? "unlimited" : 0}:`]);
+  return { url: await urlOf(output), setWritable };
+}
+
+/** @param {() => string} output */
+async function urlOf(output) {
   const [url] = await waitFor("the agent", () => output().match(/http:\/\/127\.0\.0\.1:\d+(?=[^]*Press Ctrl-C)/));
   return url;
 }
