@@ -8,6 +8,7 @@ use crate::access::visitor;
 use crate::monitor::Monitor;
 
 /// The common part of all pages.
+#[expect(clippy::struct_excessive_bools, reason = "templates test each of them on its own")]
 pub(super) struct Layout {
     pub(super) title: &'static str,
     pub(super) banner: Option<&'static str>,
