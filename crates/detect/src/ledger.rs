@@ -15,12 +15,14 @@ use crate::compose::{Composer, Phase, Report};
 use crate::ledger::closed::Closed;
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
+use crate::ledger::onsets::Onsets;
 use crate::{Condition, Finding, IssueDetails};
 
 mod closed;
 mod clusters;
 mod content;
 mod entry;
+mod onsets;
 #[cfg(test)]
 mod properties;
 mod remarks;
@@ -70,6 +72,7 @@ pub struct Ledger {
     closed: Closed,
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
+    onsets: Onsets,
     composer: Composer,
     labels: ResourceLabels,
     /// The sum of the steps of the machine's clock; `None` before the first.
@@ -102,6 +105,7 @@ impl Ledger {
             retired: BTreeMap::new(),
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
+            onsets: Onsets::default(),
             composer: Composer::default(),
             labels: ResourceLabels::default(),
             clock_offset: None,
@@ -121,6 +125,12 @@ impl Ledger {
         self.is_steady = is_steady;
     }
 
+    /// Records the start of the measurements. A problem that is there at the first one continues its alert in a pager.
+    #[doc(hidden)]
+    pub fn set_started_at(&mut self, now: DateTime<Utc>) {
+        self.onsets.start(now);
+    }
+
     /// Restores the issues that were [open](Ledger::open) in a snapshot.
     pub fn restore(&mut self, open: impl IntoIterator<Item = IssueEvent>) {
         for event in open {
@@ -132,6 +142,7 @@ impl Ledger {
     pub fn restore_close(&mut self, closed: &IssueEvent) {
         let at = self.closed_at.entry(closed.key.clone()).or_insert(closed.at);
         *at = closed.at.max(*at);
+        self.onsets.record_close(&closed.key, *at);
     }
 
     /// Lets the next finding of each own issue be an event. After a restore, its destinations may have closed it.
@@ -158,6 +169,7 @@ impl Ledger {
         *self.clock_offset.get_or_insert_default() += step;
         self.open.values_mut().for_each(|entry| entry.shift(step));
         self.closed_at.values_mut().for_each(|at| *at += step);
+        self.onsets.shift(step);
     }
 
     /// Applies an event of the journal. Events must be applied in order; older ones than the current state are ignored.
@@ -210,11 +222,13 @@ impl Ledger {
     pub fn observe(&mut self, sample: &Sample) {
         self.composer.notes.observe(sample);
         self.composer.platforms.observe(sample);
+        self.onsets.observe(sample);
     }
 
     /// Records the versions of a cluster, which select the name of its service in remedies.
     pub fn observe_gossip(&mut self, views: &ClusterViews) {
         self.composer.platforms.observe_gossip(views);
+        self.onsets.record_measurement(&views.resource, views.at);
     }
 
     /// Returns the labels that it adds to findings.
@@ -303,7 +317,9 @@ impl Ledger {
             self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
         let report = Report::new(&key, details, is_unstable);
         let opening = self.compose(&key, episode, &report).into_event(key.clone(), episode, at);
-        let opening = self.record(IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening }, at);
+        let mut opening = IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening };
+        self.onsets.of(&opening).attach(&mut opening);
+        let opening = self.record(opening, at);
         if let Some(entry) = self.open.get_mut(&opening.key) {
             (entry.report, entry.subject) = (report, key);
         }
@@ -344,6 +360,7 @@ impl Ledger {
         let interval = self.update_interval;
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
         self.composer.notes.expire(now);
+        self.onsets.expire(now);
         let due = |entry: &Entry| {
             (entry.pending.is_some() && entry.is_due(now, interval)) || entry.is_lower(now) || entry.is_gone(now)
         };
@@ -501,6 +518,7 @@ impl Ledger {
             }
             self.waiting.remove(&event.key);
             self.closed.insert(event.episode);
+            self.onsets.record_close(&event.key, event.at);
             return event;
         }
         let new = || Entry::new(event.clone(), emitted_at);

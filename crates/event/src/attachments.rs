@@ -8,6 +8,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::facts::ProblemTimes;
+use crate::onset::Onset;
 use crate::{
     Acknowledgement, GroupContent, Guide, IssueEvent, IssueKey, Labels, Name, Notice, Reading, Severity, Stability,
 };
@@ -325,6 +326,7 @@ pub(crate) struct Transient {
     /// The event that a plain one stands for.
     pub(crate) full: Option<Arc<IssueEvent>>,
     pub(crate) reported: Option<Arc<Reported>>,
+    pub(crate) onset: Option<Onset>,
     /// `None` until the machine's clock is set.
     pub(crate) steady: Option<Box<SteadyTimes>>,
     /// The hash of the router's name, for the ID in a pager.

@@ -18,6 +18,7 @@ pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
 pub use crate::machine::system;
 pub use crate::node_name::{NodeAgent, Pod, has_port, host, is_name_of, is_same_node, may_be_same_node, short_host};
+pub use crate::onset::Onset;
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};

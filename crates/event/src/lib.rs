@@ -63,6 +63,7 @@ mod machine;
 mod nearest;
 mod node_name;
 mod notification;
+mod onset;
 mod origin;
 mod payload;
 mod plain;

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{Addressee, ProblemTimes, map_times, saved, set_times, set_within_limit};
+use tidegate_event::internal::{Addressee, Onset, ProblemTimes, map_times, saved, set_times, set_within_limit};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
 
 use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};
@@ -350,6 +350,9 @@ impl Group {
                 starts.chain(self.ends.alerts.iter().map(|ended| ended.starts_at)).fold(now, DateTime::min);
         }
         set_times(&mut event.key, self.times(event.opened_at));
+        if let Some(latest) = self.members.firing().map(Onset::of).max() {
+            latest.attach(&mut event);
+        }
         event
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::former_stability;
-use tidegate_event::internal::Reported;
+use tidegate_event::internal::{Onset, Reported};
 use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent, Origin, Stability};
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
@@ -31,6 +31,8 @@ struct IssueRecord<'a> {
     recap: Option<&'a Recap>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reported: Option<&'a Reported>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    onset: Option<Onset>,
     #[serde(flatten)]
     issue: &'a IssueEvent,
 }
@@ -41,6 +43,8 @@ struct IssueExtras {
     version: Option<u64>,
     #[serde(default)]
     reported: Reported,
+    #[serde(default)]
+    onset: Option<Onset>,
 }
 
 /// The records of [`Space::Snapshot`].
@@ -117,11 +121,15 @@ fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     let mut issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
     let former = former_stability(&issue);
     // Nearly all records mean the same in both versions, and are parsed only once.
-    if former == Stability::Steady && str::from_utf8(value).is_ok_and(|text| !text.contains(r#""reported":"#)) {
+    let has_extras = |text: &str| text.contains(r#""reported":"#) || text.contains(r#""onset":"#);
+    if former == Stability::Steady && str::from_utf8(value).is_ok_and(|text| !has_extras(text)) {
         return Ok(issue);
     }
-    let IssueExtras { version, reported } = serde_json::from_slice(value).map_err(unreadable)?;
+    let IssueExtras { version, reported, onset } = serde_json::from_slice(value).map_err(unreadable)?;
     reported.attach(&mut issue);
+    if let Some(onset) = onset {
+        onset.attach(&mut issue);
+    }
     Ok(if version.is_none() { issue.with_stability(former) } else { issue })
 }
 
@@ -150,8 +158,9 @@ pub fn save_issue_with(issue: &IssueEvent, recap: Option<&Recap>) -> Change {
     // Most issues fit.
     let mut value = Vec::with_capacity(1024);
     let reported = Reported::of(issue).filter(|_| !issue.is_closed());
+    let onset = if issue.is_closed() { None } else { Onset::attached(issue) };
     // Plain data with string keys cannot fail to serialise.
-    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, reported, issue });
+    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, reported, onset, issue });
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)
 }
 
@@ -204,6 +213,15 @@ mod tests {
         assert_eq!(read(issue(Labels::new(), UNSTABLE)), Stability::Unstable);
         assert_eq!(read(issue(Labels::new(), "Load 9.")), Stability::Steady);
         assert_eq!(read(issue(Labels::from_iter([("job", "node")]), RECOVERING)), Stability::Steady);
+    }
+
+    #[test]
+    fn the_onset_is_in_the_record_and_not_in_the_event() {
+        let mut issue = issue(Labels::new(), "Load 9.");
+        Onset::BeforeFirstMeasurement.attach(&mut issue);
+        let restored = read_issue("", &save_issue(&issue).value.expect("a value")).expect("valid");
+        assert_eq!(Onset::of(&restored), Onset::BeforeFirstMeasurement);
+        assert!(!serde_json::to_string(&restored).expect("JSON").contains("onset"));
     }
 
     /// The cause of a rule can end with a quoted log line.

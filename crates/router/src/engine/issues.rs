@@ -108,6 +108,7 @@ impl Issues {
         let mut ledger = Ledger::new(parts.random.fork());
         *ledger.labels_mut() = std::mem::take(&mut parts.labels);
         ledger.set_steady_issues(parts.has_steady_issues);
+        ledger.set_started_at(parts.clock.now());
         ledger.set_invocation(parts.invocation.clone());
         // Before the issues, because each call reads all of them.
         for (resource, why) in &catalog.retired {
