@@ -90,6 +90,19 @@ impl SinkError {
         self
     }
 
+    /// Limits the error to a request that pages nobody, such as an edit, because new alerts may still succeed. The router
+    /// then retries only this event. A wait that the service has requested still applies to all.
+    #[doc(hidden)]
+    pub fn of_edit(mut self) -> Self {
+        if self.kind == SinkErrorKind::Throttled || self.retry_after.is_some() {
+            return self;
+        }
+        if !self.kind.backs_off() {
+            self.kind = SinkErrorKind::Unavailable;
+        }
+        self.of_item()
+    }
+
     /// Declares that the service applied nothing, although it accepted a request: it queued the request and refused it
     /// later. Without this, an HTTP sink reports each failure after an accepted request as
     /// [`Unconfirmed`](SinkErrorKind::Unconfirmed).

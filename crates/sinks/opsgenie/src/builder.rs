@@ -60,6 +60,8 @@ impl OpsgenieBuilder {
     }
 
     /// Sets the base URL of the API, without `/v2/alerts`, for a proxy or a mock. The destination stays the same.
+    ///
+    /// If no flavor is set, the path `/jsm/ops/integration` selects Jira Service Management.
     pub fn with_endpoint(mut self, endpoint: impl Into<String>) -> Self {
         self.config.endpoint = Some(endpoint.into());
         self

@@ -26,9 +26,11 @@ const CONCURRENCY: usize = 32;
 pub struct OpsgenieConfig {
     /// The key of an API integration.
     pub api_key: Option<Secret>,
-    /// The service: `opsgenie`, or `jsm` for Jira Service Management. Default: `opsgenie`.
+    /// The service: `opsgenie`, or `jsm` for Jira Service Management. Default: `jsm` if `endpoint` ends with
+    /// `/jsm/ops/integration`, otherwise `opsgenie`.
     pub flavor: Option<String>,
-    /// The region of the Opsgenie account, `us` or `eu`. Default: `us`. Not allowed with `jsm`, which has one address.
+    /// The region of the Opsgenie account, `us` or `eu`. Default: `us`. Not allowed with `flavor = "jsm"`, which has
+    /// one address.
     pub region: Option<String>,
     /// The base URL of the API, without `/v2/alerts`. Default: by flavor and region.
     pub endpoint: Option<String>,
@@ -76,16 +78,21 @@ impl OpsgenieConfig {
     }
 
     pub(crate) fn dialect(&self, polls: Vec<Duration>) -> Result<Opsgenie, SettingError> {
-        let (flavor, region) = (self.flavor()?, self.region()?);
-        if flavor == Flavor::Jsm && self.region.is_some() {
+        let (configured, region) = (self.flavor()?, self.region()?);
+        if configured == Flavor::Jsm && self.region.is_some() {
             let message =
                 "`region` cannot be combined with `flavor = \"jsm\"`, which has one address for all; remove it";
             return Err(SettingError::new(SettingErrorKind::Conflict, "region", message));
         }
         self.endpoint.as_deref().map_or(Ok(()), check_endpoint)?;
+        let flavor = match (&self.flavor, &self.endpoint) {
+            (None, Some(endpoint)) => Flavor::of_endpoint(endpoint),
+            _ => configured,
+        };
         let endpoint = self.endpoint.clone().unwrap_or_else(|| flavor.endpoint(region).to_owned());
         let key = self.api_key()?;
-        let profile = Profile::new(flavor.destination(region))
+        // The endpoint is not part of the destination, whose saved alerts would otherwise get no close.
+        let profile = Profile::new(configured.destination(region))
             .with_secret_address(&key)
             .with_shared_ids()
             .with_kinds([EventKind::Issue].into())
@@ -166,6 +173,22 @@ mod tests {
         assert_eq!(destination(builder().with_endpoint("https://proxy.example")), "opsgenie:us");
         assert_eq!(destination(OpsgenieSink::builder().with_api_key(Secret::literal("another"))), "opsgenie:us");
         assert_eq!(destination(builder().with_flavor(Flavor::Jsm)), "jsm");
+    }
+
+    #[test]
+    fn the_path_of_jira_service_management_selects_it_and_keeps_the_destination() {
+        let selected = |endpoint: &str, flavor: Option<&str>, region: Option<&str>| {
+            let (flavor, region) = (flavor.map(str::to_owned), region.map(str::to_owned));
+            let dialect = OpsgenieConfig { flavor, region, ..with_endpoint(endpoint) }.dialect(POLLS.into());
+            let dialect = dialect.expect("a dialect");
+            format!("{} at {}", dialect.flavor, dialect.profile.destination())
+        };
+        let jira = "https://api.atlassian.com/jsm/ops/integration";
+        assert_eq!(selected(jira, None, None), "jsm at opsgenie:us");
+        assert_eq!(selected("https://proxy.example/a/jsm/ops/integration/", None, Some("eu")), "jsm at opsgenie:eu");
+        assert_eq!(selected(jira, Some("opsgenie"), None), "opsgenie at opsgenie:us");
+        assert_eq!(selected(jira, Some("jsm"), None), "jsm at jsm");
+        assert_eq!(selected("https://proxy.example/jsm", None, None), "opsgenie at opsgenie:us");
     }
 
     #[test]

@@ -1,59 +1,32 @@
 //! The requests of a delivery: look up the alert, change it, and poll until the queued changes are applied.
 
+mod merge;
 mod request;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chrono::{DateTime, Utc};
 use http::Response;
-use serde::{Deserialize, Serialize};
-use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice, Severity};
+use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
+use self::merge::{MAX_FAILED_CHECKS, Replacement};
 use crate::fields;
+use crate::receipt::{Acknowledged, AlertReceipt};
 use crate::response::{ChangeResponse, ChangeStatus, Classifier, Lookup};
 use crate::service::Flavor;
 
 /// The number of polls where a longer wait brings little: in a probe, for an alert that may be queued, and in Jira Service
 /// Management, which does not document status requests for the key of an integration.
 pub(crate) const QUICK_POLLS: usize = 3;
+/// The most polls after the quick ones, for a close that Jira Service Management applies late.
+const SLOW_POLLS: usize = 17;
 /// The longest total wait of a delivery. A lane cancels a delivery after two minutes, and the requests take time too.
 pub(crate) const MAX_WAIT: Duration = Duration::from_secs(95);
 
 /// The wait between the close of an alert and a new one with the same alias, if the close may still be queued.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
-
-/// The receipt of a delivery: the alert with this alias.
-#[derive(Debug, Serialize, Deserialize)]
-struct AlertReceipt {
-    alias: String,
-    /// Missing in receipts of older versions.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    severity: Option<Severity>,
-    /// The last attempt failed while it closed or created the alert, so the alert may not be open.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    unconfirmed: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    acknowledged: Option<Acknowledged>,
-    /// The sequence of the event whose failed attempt may have created the alert.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    creating: Option<u32>,
-    /// The hash of the API key. Another key may belong to an account that lacks the alert.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    key_hash: Option<u32>,
-}
-
-/// The state of an alert that the sink has acknowledged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Acknowledged {
-    /// The request may have been applied.
-    Possibly,
-    /// The acknowledgement of this time was applied.
-    At(#[serde(with = "tidegate_event::time")] DateTime<Utc>),
-}
 
 /// The settings of the sink.
 #[derive(Debug, Clone, Copy)]
@@ -64,6 +37,13 @@ pub(crate) struct Context<'a> {
     pub(crate) classifier: Classifier<'a>,
     /// The wait before each round of status requests.
     pub(crate) polls: &'a [Duration],
+}
+
+impl Context<'_> {
+    /// Returns the wait between the polls that follow the quick ones.
+    fn slow_poll(&self) -> Duration {
+        self.polls.iter().take(QUICK_POLLS).next_back().copied().unwrap_or_default()
+    }
 }
 
 /// A change of an alert.
@@ -82,6 +62,11 @@ enum Change {
 const UPDATE: [Change; 3] = [Change::Message, Change::Description, Change::Priority];
 
 impl Change {
+    /// Returns whether it only changes an open alert, and so pages nobody.
+    fn is_edit(self) -> bool {
+        !matches!(self, Self::Create | Self::Close)
+    }
+
     fn name(self) -> &'static str {
         match self {
             Self::Create => "creation",
@@ -100,6 +85,10 @@ impl Change {
 enum Next {
     /// Looks up the alert, after this many earlier lookups.
     Lookup(usize),
+    /// Looks up the alert after its creation.
+    Check,
+    /// Looks up an alert until its close is applied, after this many earlier lookups.
+    AwaitClose(usize),
     Change(Change),
     /// Requests the status of the queued change at `index`.
     Poll {
@@ -117,10 +106,15 @@ struct Results {
     declined: Vec<Change>,
     /// A change failed because there is no open alert.
     not_open: bool,
+    /// The changes count as applied, but the service has not reported that.
+    is_assumed: bool,
+    /// A close has named the alert by its ID.
+    has_closed_by_id: bool,
 }
 
 /// The state of a conversation. It is rebuilt from all responses at each step.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Conversation<'a> {
     issue: &'a IssueEvent,
     fields: &'a FieldValues,
@@ -130,6 +124,16 @@ pub(crate) struct Conversation<'a> {
     prior: Option<AlertReceipt>,
     /// Whether an earlier delivery has certainly created the alert.
     exists: bool,
+    /// Whether an earlier attempt may have changed the alert since the receipt.
+    maybe_applied: bool,
+    alert_id: Option<String>,
+    has_status: bool,
+    /// Whether a creation may have only raised the count of an older alert.
+    needs_check: bool,
+    /// The ID of the alert that was closed in order to page again.
+    replacing: Option<String>,
+    replacement: Replacement,
+    has_replaced_older: bool,
     context: Context<'a>,
     next: Next,
     /// The wait before the next request.
@@ -171,6 +175,9 @@ impl<'a> Conversation<'a> {
             && prior.as_ref().is_some_and(|prior| prior.creating != Some(issue.sequence));
         let pages_again =
             has_risen || has_risen_member || (acknowledged.is_some() && issue.acknowledgement().is_none());
+        let same_key = if has_other_key { None } else { prior.as_ref() };
+        let failed_checks = same_key.and_then(|prior| prior.failed_checks);
+        let update: &[Change] = if is_jsm { &[Change::Note] } else { &UPDATE };
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied || has_other_key) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // A recovery only updates an alert that is open.
@@ -179,9 +186,12 @@ impl<'a> Conversation<'a> {
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
             // request that takes an acknowledgement back.
             _ if pages_again => (Next::Change(Change::Close), &[]),
+            (true, _) if failed_checks.is_some_and(|failed| failed < MAX_FAILED_CHECKS) => {
+                (Next::Check, if issue.sequence > 1 { update } else { &[] })
+            }
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
-            // A Jira Service Management key cannot look up alerts. A repeated creation only increases the count of the
+            // Jira Service Management may refuse lookups. A repeated creation only increases the count of the
             // alert, but a note can appear twice.
             (false, true) if !is_jsm => (Next::Lookup(0), &[]),
             // If the alert exists, creating it again does not change its text.
@@ -193,8 +203,15 @@ impl<'a> Conversation<'a> {
             fields,
             omits_responders: false,
             alias,
-            prior,
             exists,
+            maybe_applied: delivery.maybe_applied,
+            alert_id: same_key.and_then(|prior| prior.alert_id.clone()),
+            has_status: same_key.is_some_and(|prior| prior.has_status),
+            needs_check: false,
+            replacing: prior.as_ref().and_then(|prior| prior.replacing.clone()),
+            replacement: Replacement::None,
+            has_replaced_older: prior.as_ref().is_some_and(|prior| prior.has_replaced_older),
+            prior,
             context,
             next,
             after: Duration::ZERO,
@@ -213,6 +230,8 @@ impl<'a> Conversation<'a> {
         self.after = Duration::ZERO;
         match self.next {
             Next::Lookup(lookups) => self.handle_lookup(lookups, response).map(|()| None),
+            Next::Check => self.handle_check(response),
+            Next::AwaitClose(lookups) => self.handle_awaited_close(lookups, response).map(|()| None),
             Next::Change(change) => self.handle_change(change, response),
             Next::Poll { round, index } => self.handle_poll(round, index, response),
         }
@@ -220,33 +239,44 @@ impl<'a> Conversation<'a> {
 
     fn handle_lookup(&mut self, lookups: usize, response: &Response<Bytes>) -> Result<(), SinkError> {
         match self.context.classifier.lookup(response) {
-            Lookup::Open => {
+            Lookup::Open(alert) if self.starts_replacement(&alert) => {
+                // An earlier creation may still be queued.
+                if self.issue.sequence > 1 {
+                    self.remaining.extend(UPDATE);
+                }
+            }
+            Lookup::Open(alert) => {
+                self.alert_id = alert.id;
                 self.remaining.extend(UPDATE);
                 self.send_next_change();
             }
-            Lookup::NotOpen if lookups < QUICK_POLLS.min(self.context.polls.len()) => {
+            Lookup::Closed(_) | Lookup::Absent if lookups < QUICK_POLLS.min(self.context.polls.len()) => {
                 self.wait(self.context.polls[lookups]);
                 self.next = Next::Lookup(lookups + 1);
             }
-            Lookup::NotOpen | Lookup::Forbidden => {
+            Lookup::Closed(_) | Lookup::Absent | Lookup::Refused => {
                 // If the alert exists after all, creating it again does not change its text.
                 if self.issue.sequence > 1 {
                     self.remaining.extend(UPDATE);
                 }
                 self.next = Next::Change(Change::Create);
             }
-            Lookup::Failed(error) => return Err(error),
+            Lookup::Failed(error) => return Err(error.of_edit()),
         }
         Ok(())
     }
 
     fn handle_change(&mut self, change: Change, response: &Response<Bytes>) -> Result<Option<Outcome>, SinkError> {
-        self.created |= change == Change::Create;
-        if change == Change::Acknowledge {
-            self.acknowledged = self.acknowledgement.map(|given| Acknowledged::At(given.at));
+        match change {
+            Change::Create => (self.created, self.needs_check, self.alert_id) = (true, true, None),
+            Change::Acknowledge => self.acknowledged = self.acknowledgement.map(|given| Acknowledged::At(given.at)),
+            Change::Close => self.results.has_closed_by_id = self.alert_id.is_some(),
+            Change::Message | Change::Description | Change::Priority | Change::Note => {}
         }
         let classifier = self.context.classifier;
-        match classifier.change(response) {
+        // The older alert can belong to a team whose alerts this key may not close.
+        let is_side_change = change.is_edit() || self.replacement == Replacement::Closing;
+        match if is_side_change { classifier.side_change(response) } else { classifier.change(response) } {
             ChangeResponse::Queued(Some(id)) => self.queued.push((change, id)),
             ChangeResponse::Queued(None) => {
                 let service = classifier.flavor.service();
@@ -257,6 +287,7 @@ impl<'a> Conversation<'a> {
             ChangeResponse::NotOpen if change == Change::Create => return Err(classifier.wrong_service(response)),
             ChangeResponse::NotOpen => self.results.not_open = true,
             ChangeResponse::Rejected(reason) => self.results.rejected.push((change, reason)),
+            ChangeResponse::Refused(reason) => self.decline(change, reason),
             ChangeResponse::Failed(error) => return Err(error),
         }
         // Updates wait until a queued creation is applied. One that overtook it would find no alert.
@@ -279,20 +310,28 @@ impl<'a> Conversation<'a> {
             ChangeStatus::Pending => return self.poll(round, index + 1),
             ChangeStatus::Failed(error) => return self.retry_poll(round, error),
             // The next attempt may close the alert. An update in its place would page nobody.
-            ChangeStatus::NotApplied(reason) if change == Change::Close => return Ok(Some(Outcome::Rejected(reason))),
-            ChangeStatus::NotApplied(reason) => self.results.rejected.push((change, reason)),
-            ChangeStatus::Applied => self.results.applied.push(change),
-            ChangeStatus::NotOpen => self.results.not_open = true,
-            ChangeStatus::Declined(reason) => {
-                self.results.declined.push(change);
-                self.results.rejected.push((change, reason));
+            ChangeStatus::NotApplied(reason) if change == Change::Close && self.replacement != Replacement::Closing => {
+                return Ok(Some(Outcome::Rejected(reason)));
             }
+            ChangeStatus::NotApplied(reason) => self.results.rejected.push((change, reason)),
+            ChangeStatus::Applied(alert_id) => {
+                self.has_status = true;
+                self.alert_id = alert_id.or(self.alert_id.take());
+                self.results.applied.push(change);
+            }
+            ChangeStatus::NotOpen => self.results.not_open = true,
+            ChangeStatus::Declined(reason) => self.decline(change, reason),
             ChangeStatus::Unknown => self.assume_applied(),
         }
         if index < self.queued.len() {
             self.queued.remove(index);
         }
         self.poll(round, index)
+    }
+
+    fn decline(&mut self, change: Change, reason: Reason) {
+        self.results.declined.push(change);
+        self.results.rejected.push((change, reason));
     }
 
     /// Polls the queued change at `index`, or starts the next round after the last one.
@@ -306,6 +345,7 @@ impl<'a> Conversation<'a> {
 
     /// Counts the queued changes as applied, because the service does not report their status.
     fn assume_applied(&mut self) {
+        self.results.is_assumed = true;
         self.results.applied.extend(self.queued.drain(..).map(|(change, _)| change));
     }
 
@@ -314,28 +354,57 @@ impl<'a> Conversation<'a> {
         if self.queued.is_empty() {
             return Ok(self.finish());
         }
-        let Some(&wait) = self.context.polls.get(round).filter(|wait| self.waited + **wait <= MAX_WAIT) else {
+        let Some(wait) = self.wait_before(round).filter(|wait| self.waited + *wait <= MAX_WAIT) else {
             if self.context.classifier.flavor == Flavor::Jsm {
                 self.assume_applied();
                 return Ok(self.finish());
             }
             let context = format!("Opsgenie did not process a queued request within {:?}; retrying", self.waited);
-            return Err(SinkError::new(SinkErrorKind::Unconfirmed, context));
+            return Err(self.poll_error(SinkError::new(SinkErrorKind::Unconfirmed, context)));
         };
         self.wait(wait);
         self.next = Next::Poll { round, index: 0 };
         Ok(None)
     }
 
+    /// Returns the wait before a round of status requests; `None` after the last round.
+    fn wait_before(&self, round: usize) -> Option<Duration> {
+        // The next creation must not overtake a close. If this key gets statuses, a missing one means that it is still queued.
+        let awaits_close = self.context.classifier.flavor == Flavor::Jsm
+            && self.has_status
+            && self.queued.iter().any(|(change, _)| *change == Change::Close);
+        let is_slow_poll = awaits_close && round < QUICK_POLLS + SLOW_POLLS;
+        self.context.polls.get(round).copied().or_else(|| is_slow_poll.then(|| self.context.slow_poll()))
+    }
+
+    /// Limits the error to this event if only edits are queued, unless the service discards all requests.
+    fn poll_error(&self, error: SinkError) -> SinkError {
+        let has_only_edits = self.queued.iter().all(|(change, _)| change.is_edit());
+        if has_only_edits && !error.is_unapplied() { error.of_edit() } else { error }
+    }
+
     /// Retries a failed status request in the next round, as failing the delivery would repeat all its changes. An
     /// error with a `Retry-After` does fail it: the wait applies to all deliveries, and only an outcome passes it on.
     fn retry_poll(&mut self, round: usize, error: SinkError) -> Result<Option<Outcome>, SinkError> {
         let is_temporary = error.kind() == SinkErrorKind::Unavailable && error.retry_after().is_none();
-        if is_temporary && round + 1 < self.context.polls.len() { self.start_round(round + 1) } else { Err(error) }
+        if is_temporary && self.wait_before(round + 1).is_some() {
+            self.start_round(round + 1)
+        } else {
+            Err(self.poll_error(error))
+        }
     }
 
     /// Evaluates the results once no change is queued. Returns `None` if there are more changes to send.
     fn finish(&mut self) -> Option<Outcome> {
+        if self.replacement == Replacement::Closing {
+            return self.finish_replacing_close();
+        }
+        // A crash may have lost the receipt of a later alert with this alias.
+        if self.results.has_closed_by_id && self.results.not_open && self.maybe_applied {
+            (self.alert_id, self.results) = (None, Results::default());
+            self.next = Next::Change(Change::Close);
+            return None;
+        }
         // A responder from a label may be invalid. Without responders, the account's own rules can still route the alert.
         let was_rejected = self.results.rejected.iter().any(|(change, _)| *change == Change::Create);
         if was_rejected && !self.omits_responders && !fields::responders(self.fields).is_empty() {
@@ -361,9 +430,10 @@ impl<'a> Conversation<'a> {
             if !was_closed && self.prior.as_ref().is_some_and(|prior| prior.unconfirmed) {
                 self.remaining.extend(update);
             }
-            self.results = Results::default();
-            self.acknowledged = None;
-            self.next = Next::Change(Change::Create);
+            if was_closed {
+                self.replacing = self.alert_id.take();
+            }
+            self.create_again();
             return None;
         }
         // An alert that cannot be closed at least shows the new severity. If it stays acknowledged, the event is rejected.
@@ -375,6 +445,10 @@ impl<'a> Conversation<'a> {
         }
         if self.results.rejected.iter().any(|(change, _)| self.is_essential(*change)) {
             return self.rejection().map(Outcome::Rejected);
+        }
+        if self.needs_check {
+            self.next = Next::Check;
+            return None;
         }
         if self.send_next_change() {
             return None;
@@ -388,6 +462,12 @@ impl<'a> Conversation<'a> {
             return None;
         }
         Some(self.accepted(&self.receipt()))
+    }
+
+    fn create_again(&mut self) {
+        self.results = Results::default();
+        self.acknowledged = None;
+        self.next = Next::Change(Change::Create);
     }
 
     /// Returns whether the rejection of `change` rejects the event. Otherwise the receipt only has a note.
@@ -411,7 +491,12 @@ impl<'a> Conversation<'a> {
             [(Change::Acknowledge, reason)] => Some(format!("not acknowledged: {reason}")),
             _ => self.rejection().map(|reason| reason.to_string()),
         };
-        let notes: Vec<String> = responders.into_iter().chain(rejected).collect();
+        let replacement = match self.replacement {
+            Replacement::None | Replacement::Closing => None,
+            Replacement::Created => Some("an older alert was still open; a new alert has replaced it"),
+            Replacement::Failed => Some("added to an older alert; this may have paged nobody"),
+        };
+        let notes: Vec<String> = responders.into_iter().chain(replacement.map(str::to_owned)).chain(rejected).collect();
         let with_notes =
             |receipt: Receipt| if notes.is_empty() { receipt } else { receipt.with_note(notes.join("; ")) };
         Outcome::Accepted(Receipt::new(receipt).ok().map(with_notes))
@@ -421,11 +506,16 @@ impl<'a> Conversation<'a> {
         let severity = Some(self.issue.severity);
         AlertReceipt {
             alias: self.alias.clone(),
+            alert_id: self.alert_id.clone(),
             severity,
             unconfirmed: false,
             acknowledged: self.acknowledged,
             creating: None,
             key_hash: self.context.key_hash,
+            has_status: self.has_status,
+            replacing: None,
+            has_replaced_older: self.has_replaced_older,
+            failed_checks: None,
         }
     }
 

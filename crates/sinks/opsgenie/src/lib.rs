@@ -26,7 +26,7 @@
 //! | acknowledgement ends | closes the alert and creates a new one, which notifies people | the same |
 //! | issue or member of a group becomes more severe | closes the alert and creates a new one | the same |
 //! | issue closes | closes the alert, with a note | closes the alert, with a note |
-//! | 202 response | polls the queued request until it is applied | the same, for 8 s; then it counts as applied |
+//! | 202 response | polls the queued request until it is applied | the same, for 8 s; then it counts as applied. A close gets 93 s if the key has received a status before |
 //! | lost response | looks up the alert by its alias | creates the alert again, which only raises its count, and repeats the note |
 //!
 //! An alert is updated at most every 15 min. A higher severity and a close are sent at once. If a person closes or deletes
@@ -57,7 +57,8 @@
 //! # Delivery
 //! Both services respond with 202 and a request ID, and apply the change later. The sink requests its status after 1, 2, 5,
 //! 15 and 60 s; a 404 means that it is still queued. A delivery therefore takes a second or more, and 32 run in parallel.
-//! Jira Service Management does not document status requests for this key, so the sink sends only the first three.
+//! Jira Service Management does not document status requests for this key, so the sink sends only the first three. If the key
+//! has received a status before, the sink keeps polling a close every 5 s, so that the next creation does not overtake it.
 //!
 //! | result of the request | creation | update | close |
 //! |---|---|---|---|
@@ -79,6 +80,15 @@
 //! - A status request that returns 5xx is repeated in the next round. With a 429 or a `Retry-After`, the delivery ends
 //!   as `Unconfirmed` with that wait, which then applies to all deliveries. A delivery waits for at most 95 s in total.
 //!
+//! # Older alerts
+//! The service adds a creation to the open alert with the same alias, and notifies nobody. So the sink looks up the alert after
+//! each creation. If its `episode` opened before the problem began, or is another one with a lower priority, the sink closes
+//! the alert by its ID and creates a new one, once per episode. A problem that was there at the first measurement continues an
+//! alert of the same or a higher priority. A refused lookup changes nothing.
+//!
+//! The receipt has the alert's ID in `alert_id`, once a status or a lookup has shown it. A close uses that ID. If that alert is not
+//! open and the delivery [may have been applied](tidegate_sink::Delivery::maybe_applied), the sink also closes the alias.
+//!
 //! # Responses
 //!
 //! | response | outcome |
@@ -90,6 +100,9 @@
 //! | 5xx | `Unavailable` |
 //! | 400, 422 with `errors`, any other 4xx of the service | rejected |
 //! | 2xx without the expected content | `Unconfirmed` |
+//!
+//! A failed update, note, acknowledgement or lookup never pauses the sink. After a 401 or a 5xx, only that event is retried.
+//! Another refusal of a change is a note in the receipt.
 //!
 //! A response counts as one from the service if it has a `requestId`. All responses of the service have one; gateways
 //! may return a `message`, but no `requestId`.
@@ -105,6 +118,7 @@
 //! - The sink assumes that Opsgenie applies the requests for one alert in order, also when a delivery ends unconfirmed
 //!   and the next one begins. Opsgenie does not document this: a close could overtake a creation whose response was
 //!   lost.
+//! - Without read access, the sink cannot detect that an older alert has absorbed a creation.
 //! - A failed request has no error code, so the sink searches its text for phrases such as "no open alert". If the phrases
 //!   change, closing an alert that a person has closed is retried forever.
 //! - An account has one open alert for each alias, so all agents and integrations that send the same issue share its alert.
@@ -117,6 +131,7 @@ mod dialect;
 mod fields;
 mod payload;
 mod probe;
+mod receipt;
 mod registration;
 mod response;
 mod service;

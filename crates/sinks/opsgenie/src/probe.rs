@@ -33,7 +33,7 @@ pub(crate) fn probe(context: Context<'_>, responses: &[Response<Bytes>]) -> Resu
         ChangeResponse::NotOpen => return Ok(ProbeStep::Done(probe)),
         ChangeResponse::Failed(error) if !response.status().is_success() => return Err(error),
         ChangeResponse::Queued(None) | ChangeResponse::Failed(_) => return Err(classifier.wrong_service(response)),
-        ChangeResponse::Rejected(_) => return Err(classifier.probe_error(response)),
+        ChangeResponse::Rejected(_) | ChangeResponse::Refused(_) => return Err(classifier.probe_error(response)),
     };
     match statuses.last().map(|status| classifier.change_status(false, status)) {
         None | Some(ChangeStatus::Pending) => {}

@@ -6,6 +6,8 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
 use serde::Deserialize;
+use serde_json::Value;
+use tidegate_event::{EpisodeId, time};
 use tidegate_http::{Verdict, failure, rejection};
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
@@ -34,6 +36,8 @@ pub(crate) enum ChangeResponse {
     /// There is no open alert.
     NotOpen,
     Rejected(Reason),
+    /// The key lacks the permission for this kind of change, or the service has no such request.
+    Refused(Reason),
     Failed(SinkError),
 }
 
@@ -42,7 +46,8 @@ pub(crate) enum ChangeResponse {
 pub(crate) enum ChangeStatus {
     /// Still in the queue.
     Pending,
-    Applied,
+    /// Applied to the alert with this ID.
+    Applied(Option<String>),
     /// There is no open alert.
     NotOpen,
     /// A change of an alert that is left out on purpose, by a filter of the integration or because the plan does not include it.
@@ -58,12 +63,43 @@ pub(crate) enum ChangeStatus {
 /// The response to a lookup of an alert.
 #[derive(Debug)]
 pub(crate) enum Lookup {
-    Open,
-    /// Closed, or no such alert.
-    NotOpen,
-    /// The key has no read access.
-    Forbidden,
+    Open(ShownAlert),
+    Closed(ShownAlert),
+    Absent,
+    /// The key has no read access, or the service has no such request.
+    Refused,
     Failed(SinkError),
+}
+
+/// An alert in the response to a lookup. Jira Service Management does not document this response, so any field can be missing.
+#[derive(Debug)]
+pub(crate) struct ShownAlert {
+    pub(crate) id: Option<String>,
+    /// The episode that has created it.
+    pub(crate) episode: Option<String>,
+    pub(crate) count: Option<u64>,
+    pub(crate) priority: Option<String>,
+    pub(crate) created_at: Option<DateTime<Utc>>,
+}
+
+impl ShownAlert {
+    fn read(response: &Response<Bytes>) -> Self {
+        let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+        let alert = body.get("data").unwrap_or(&body);
+        let text = |value: &Value| value.as_str().map(str::to_owned);
+        Self {
+            id: text(&alert["id"]).filter(|id| is_id(id)),
+            episode: text(&alert["details"]["episode"]).or_else(|| text(&alert["extraProperties"]["episode"])),
+            count: alert["count"].as_u64(),
+            priority: text(&alert["priority"]),
+            created_at: alert["createdAt"].as_str().and_then(|at| time::parse(at).ok()),
+        }
+    }
+
+    /// Returns when its episode opened, by the clock of its agent.
+    pub(crate) fn episode_opened_at(&self) -> Option<DateTime<Utc>> {
+        serde_json::from_value::<EpisodeId>(self.episode.clone()?.into()).ok()?.opened_at()
+    }
 }
 
 /// The relevant fields of a response body. Jira Service Management omits the wrapper `data`.
@@ -72,7 +108,7 @@ pub(crate) enum Lookup {
 struct Body {
     request_id: Option<String>,
     code: Option<u64>,
-    errors: Option<serde_json::Map<String, serde_json::Value>>,
+    errors: Option<serde_json::Map<String, Value>>,
     data: Option<Data>,
     #[serde(flatten)]
     unwrapped: Data,
@@ -84,6 +120,7 @@ struct Data {
     is_success: Option<bool>,
     success: Option<bool>,
     status: Option<String>,
+    alert_id: Option<String>,
 }
 
 impl Body {
@@ -113,7 +150,7 @@ impl Classifier<'_> {
         let (status, body) = (response.status(), Body::parse(response));
         if status.is_success() {
             return match body.request_id {
-                Some(id) => ChangeResponse::Queued(Some(id).filter(|id| is_request_id(id))),
+                Some(id) => ChangeResponse::Queued(Some(id).filter(|id| is_id(id))),
                 None => ChangeResponse::Failed(self.unexpected(response)),
             };
         }
@@ -125,6 +162,20 @@ impl Classifier<'_> {
         }
         let message = format!("{} returned {status}", self.flavor.service());
         ChangeResponse::Rejected(rejection(message, response, &[self.key]))
+    }
+
+    /// Like [`change`](Self::change), for a change whose failure proves nothing about new alerts.
+    pub(crate) fn side_change(&self, response: &Response<Bytes>) -> ChangeResponse {
+        let status = response.status();
+        // A key can become valid again, so the change is worth a retry.
+        let is_invalid_key = matches!(status, StatusCode::UNAUTHORIZED | StatusCode::UNPROCESSABLE_ENTITY);
+        match self.change(response) {
+            ChangeResponse::Failed(error) if is_refusal(status) && !is_invalid_key => {
+                ChangeResponse::Refused(Reason::new(error.context()))
+            }
+            ChangeResponse::Failed(error) => ChangeResponse::Failed(error.of_edit()),
+            other => other,
+        }
     }
 
     /// Classifies the response to a status request for a queued change. `creates`: the change creates an alert.
@@ -144,14 +195,12 @@ impl Classifier<'_> {
     /// Returns whether `status` means that there are no status requests for this key. Jira Service Management does not
     /// document them for the key of an integration, so any refusal counts, also that of a gateway.
     fn refuses_status(&self, status: StatusCode) -> bool {
-        let is_temporary =
-            matches!(Verdict::of(status), Verdict::Failed(SinkErrorKind::Throttled | SinkErrorKind::Unavailable));
-        self.flavor == Flavor::Jsm && status.is_client_error() && !is_temporary
+        self.flavor == Flavor::Jsm && status.is_client_error() && is_refusal(status)
     }
 
     fn processed(&self, creates: bool, data: &Data, response: &Response<Bytes>) -> ChangeStatus {
         match data.is_success.or(data.success) {
-            Some(true) => return ChangeStatus::Applied,
+            Some(true) => return ChangeStatus::Applied(data.alert_id.clone().filter(|id| is_id(id))),
             Some(false) => {}
             None => return ChangeStatus::Failed(self.unexpected(response)),
         }
@@ -182,14 +231,14 @@ impl Classifier<'_> {
         let (status, body) = (response.status(), Body::parse(response));
         if status.is_success() {
             match body.into_data().status.as_deref() {
-                Some("open") => Lookup::Open,
-                Some("closed") => Lookup::NotOpen,
+                Some("open") => Lookup::Open(ShownAlert::read(response)),
+                Some("closed") => Lookup::Closed(ShownAlert::read(response)),
                 _ => Lookup::Failed(self.unexpected(response)),
             }
         } else if status == StatusCode::NOT_FOUND && body.is_from_service() {
-            Lookup::NotOpen
-        } else if body.is_read_forbidden(status) {
-            Lookup::Forbidden
+            Lookup::Absent
+        } else if is_refusal(status) {
+            Lookup::Refused
         } else {
             Lookup::Failed(self.query_error(response, &body))
         }
@@ -280,8 +329,14 @@ impl Classifier<'_> {
     }
 }
 
+/// Returns whether a request has failed, and would fail again.
+fn is_refusal(status: StatusCode) -> bool {
+    use SinkErrorKind::{Throttled, Unavailable};
+    !matches!(Verdict::of(status), Verdict::Accepted | Verdict::Failed(Throttled | Unavailable))
+}
+
 /// Returns whether `id` can be part of a path.
-fn is_request_id(id: &str) -> bool {
+fn is_id(id: &str) -> bool {
     (1..=100).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
 

@@ -35,6 +35,11 @@ impl Flavor {
         }
     }
 
+    /// Returns the service that has the path of `endpoint`. The host can be that of a proxy.
+    pub(crate) fn of_endpoint(endpoint: &str) -> Self {
+        if endpoint.trim_end_matches('/').ends_with("/jsm/ops/integration") { Self::Jsm } else { Self::Opsgenie }
+    }
+
     /// Returns the name of the service, for messages.
     pub(crate) fn service(self) -> &'static str {
         match self {

@@ -106,7 +106,7 @@ impl PagerDutyConfig {
             return Err(SettingError::new(SettingErrorKind::Missing, "api_key", message));
         }
         let endpoint = self.api_endpoint.as_deref().unwrap_or(region.api_endpoint()).to_owned();
-        Ok(self.api_key.clone().map(|key| RestApi { endpoint, key }))
+        Ok(self.api_key.clone().map(|key| RestApi { endpoint, key, is_failing: Arc::default() }))
     }
 }
 

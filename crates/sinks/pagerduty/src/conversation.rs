@@ -1,24 +1,33 @@
 //! The requests of a delivery.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tidegate_base::Revealed;
+use tidegate_event::internal::Onset;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice};
-use tidegate_http::{Dialect as _, Step, date};
+use tidegate_http::{Dialect as _, Progress, Step, date};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError};
 
 use crate::payload::{self, Detail, KEY_HASH, dedup_key, key_hash};
 use crate::receipt::{Acknowledged, Incident};
-use crate::response::{Reply, interpret_event};
-use crate::rest::{Incidents, RestApi};
+use crate::response::{Reply, interpret_edit, interpret_event};
+use crate::rest::{self, Incidents, ListedAlert, Page, RestApi};
 use crate::{PagerDuty, fields};
 
 /// The wait between two events whose order matters, so that PagerDuty does not mix them up.
 const PAUSE: Duration = Duration::from_secs(3);
+
+/// The most incidents with the key of an issue whose alerts a delivery looks up. Each service has one at most.
+const MAX_LOOKUPS: usize = 5;
+
+/// The rule that classifies the response to an event.
+type Interpret = fn(&Response<Bytes>, &str, DateTime<Utc>) -> Reply;
 
 /// The reason why a conversation has no receipt yet.
 pub(crate) enum Stop {
@@ -73,7 +82,7 @@ impl<'a> Conversation<'a> {
     pub(crate) fn run(mut self) -> Result<Option<Receipt>, Stop> {
         let prior = Incident::read(self.delivery.prior.as_ref());
         if self.issue.is_closed() {
-            self.send_issue(None)?;
+            self.send_issue(None, interpret_event)?;
             return Ok(self.new_incident().receipt());
         }
         let incident = match prior {
@@ -81,8 +90,9 @@ impl<'a> Conversation<'a> {
             Some(prior) if self.issue.waits_to_close() => prior,
             None if self.issue.waits_to_close() => return Ok(None),
             _ if self.issue.notice() == Some(Notice::AcknowledgementEnded) => self.replace()?,
-            None => self.open()?,
+            None => self.open_first()?,
             Some(_) if self.delivery.raises_severity() => self.replace()?,
+            Some(prior) if prior.needs_check && self.issue.acknowledgement().is_none() => self.open_first()?,
             Some(prior) if self.issue.acknowledgement().is_some() => self.update(prior, None)?,
             Some(prior) if prior.opening == Some(self.issue.sequence) => self.update(prior, None)?,
             Some(prior) => self.update_unacknowledged(prior)?,
@@ -94,30 +104,92 @@ impl<'a> Conversation<'a> {
     }
 
     fn new_incident(&self) -> Incident {
-        Incident { severity: self.issue.severity, since: self.now.timestamp(), acknowledged: None, opening: None }
+        Incident {
+            severity: self.issue.severity,
+            since: self.now.timestamp(),
+            acknowledged: None,
+            opening: None,
+            needs_check: false,
+        }
     }
 
-    fn open(&mut self) -> Result<Incident, Stop> {
-        // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
-        let progress = Incident { opening: Some(self.issue.sequence), ..self.new_incident() };
-        self.send_issue(Some(progress))?;
+    /// Returns the progress of a trigger that may open the incident. The retry must only trigger, unless the severity rises again.
+    fn opening(&self) -> Incident {
+        Incident { opening: Some(self.issue.sequence), ..self.new_incident() }
+    }
+
+    fn open(&mut self, progress: Incident) -> Result<Incident, Stop> {
+        self.send_issue(Some(progress), interpret_event)?;
         self.after = PAUSE;
         Ok(self.new_incident())
+    }
+
+    /// Opens the first incident of an episode. If an older, acknowledged one has absorbed the trigger, it replaces that.
+    fn open_first(&mut self) -> Result<Incident, Stop> {
+        let is_new = Onset::of(self.issue) != Onset::BeforeFirstMeasurement && self.issue.acknowledgement().is_none();
+        let rest = if is_new { self.dialect.rest.as_ref() } else { None };
+        let incident = self.open(Incident { needs_check: rest.is_some(), ..self.opening() })?;
+        // A request to a failing API would delay the next pages. The poller can change the flag between two steps.
+        let is_usable = |rest: &&RestApi| !self.responses.is_empty() || !rest.is_failing.load(Ordering::Relaxed);
+        let Some(rest) = rest.filter(is_usable) else { return Ok(incident) };
+        self.after = Duration::ZERO;
+        if !self.has_older_incident(rest)? {
+            return Ok(incident);
+        }
+        // If the resolve fails, the retry must repeat it.
+        self.replace_with(Some(incident.with_acknowledged(Acknowledged::Possibly)))
+    }
+
+    /// Returns whether this routing key has an incident for the issue that was acknowledged before the problem began.
+    fn has_older_incident(&mut self, rest: &RestApi) -> Result<bool, Stop> {
+        let (key, onset, own_hash) = (dedup_key(&self.issue.key), Onset::of(self.issue), key_hash(&self.key));
+        let incidents: Option<Incidents> = self.read(rest, rest.acknowledged_with_key(&key))?;
+        let incidents = incidents.into_iter().flat_map(|page| page.items);
+        let older = incidents.filter(|incident| incident.acknowledged_at().is_some_and(|at| onset.is_after(at)));
+        for incident in older.take(MAX_LOOKUPS) {
+            let alerts: Option<Page<ListedAlert>> = self.read(rest, rest.page(&rest::alerts(&incident.id), 0))?;
+            // Another service of the account can have an alert with the same key.
+            let is_own = |alert: &ListedAlert| {
+                alert.alert_key.as_ref() == Some(&key) && alert.key_hash().is_none_or(|shown| shown == own_hash)
+            };
+            if alerts.is_some_and(|page| page.items.iter().any(is_own)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Reads from the REST API; `None` if it refuses. After a lost response, the retry does without it.
+    fn read<T: DeserializeOwned>(
+        &mut self,
+        rest: &RestApi,
+        request: Result<Request<Bytes>, SinkError>,
+    ) -> Result<Option<T>, Stop> {
+        let Ok(mut request) = request else { return Ok(None) };
+        if let Some(progress) = self.opening().receipt() {
+            request.extensions_mut().insert(Progress(progress));
+        }
+        let response = self.response(request)?;
+        Ok(rest.read(response, self.now).ok())
     }
 
     /// Opens a new incident in place of the open one. An acknowledged incident notifies nobody again, and the Events API
     /// cannot take the acknowledgement back.
     fn replace(&mut self) -> Result<Incident, Stop> {
-        if let Reply::Failed(error) = self.send(payload::resolve(self.issue), None)? {
+        self.replace_with(None)
+    }
+
+    fn replace_with(&mut self, progress: Option<Incident>) -> Result<Incident, Stop> {
+        if let Reply::Failed(error) = self.send(payload::resolve(self.issue), progress, interpret_event)? {
             return Err(error.into());
         }
         self.after = PAUSE;
-        self.open()
+        self.open(self.opening())
     }
 
     fn update(&mut self, prior: Incident, progress: Option<Incident>) -> Result<Incident, Stop> {
-        self.send_issue(progress)?;
-        Ok(Incident { severity: self.issue.severity, opening: None, ..prior })
+        self.send_issue(progress, if prior.opening.is_some() { interpret_event } else { interpret_edit })?;
+        Ok(Incident { severity: self.issue.severity, opening: None, needs_check: false, ..prior })
     }
 
     /// Updates the incident of an issue that is not acknowledged, and replaces it if it would notify nobody.
@@ -164,7 +236,7 @@ impl<'a> Conversation<'a> {
             return Ok(incident.receipt());
         }
         let progress = incident.with_acknowledged(Acknowledged::Possibly);
-        match self.send(payload::acknowledge(self.issue), Some(progress))? {
+        match self.send(payload::acknowledge(self.issue), Some(progress), interpret_edit)? {
             Reply::Accepted => Ok(sent.receipt()),
             Reply::Failed(error) => Err(error.into()),
             Reply::TooLarge(reason) | Reply::Rejected(reason) => {
@@ -174,10 +246,10 @@ impl<'a> Conversation<'a> {
     }
 
     /// Sends the `trigger` or `resolve` of the issue, and once more without details if it is too large.
-    fn send_issue(&mut self, progress: Option<Incident>) -> Result<(), Stop> {
-        let mut reply = self.send(self.body(Detail::Full), progress)?;
+    fn send_issue(&mut self, progress: Option<Incident>, interpret: Interpret) -> Result<(), Stop> {
+        let mut reply = self.send(self.body(Detail::Full), progress, interpret)?;
         if matches!(reply, Reply::TooLarge(_)) {
-            reply = self.send(self.body(Detail::Minimal), progress)?;
+            reply = self.send(self.body(Detail::Minimal), progress, interpret)?;
         }
         match reply {
             Reply::Accepted => Ok(()),
@@ -196,10 +268,15 @@ impl<'a> Conversation<'a> {
         body
     }
 
-    fn send(&mut self, body: Map<String, Value>, progress: Option<Incident>) -> Result<Reply, Stop> {
+    fn send(
+        &mut self,
+        body: Map<String, Value>,
+        progress: Option<Incident>,
+        interpret: Interpret,
+    ) -> Result<Reply, Stop> {
         let call = self.dialect.call(body, &self.key).with_progress(progress.and_then(Incident::receipt));
         let response = self.response(call.with_optional_body().build()?)?;
-        Ok(interpret_event(response, &self.key, self.now))
+        Ok(interpret(response, &self.key, self.now))
     }
 
     /// Returns the next response, or stops with its request.

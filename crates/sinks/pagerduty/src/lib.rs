@@ -45,6 +45,10 @@
 //! With an [API key](PagerDutyBuilder::with_api_key), the sink has a [listener](tidegate_sink::Sink::listener). It polls the
 //! REST API every 20 s, and reports when a user acknowledges an incident and when that acknowledgement ends.
 //!
+//! After the first `trigger` of an episode, the sink looks for an incident that was acknowledged before the problem began. Such
+//! an incident remains after a lost state, and absorbs the `trigger`. The sink resolves it and triggers again, unless the
+//! first measurement has shown the problem.
+//!
 //! # Responses
 //!
 //! | PagerDuty's response | result |
@@ -57,6 +61,9 @@
 //! | 408, 5xx | [`Unavailable`](tidegate_sink::SinkErrorKind::Unavailable): retried |
 //! | any other 2xx, or a web page | [`Unconfirmed`](tidegate_sink::SinkErrorKind::Unconfirmed): retried |
 //! | any other 4xx | rejected, with PagerDuty's message |
+//!
+//! A refused edit or acknowledgement pauses the integration only if the error is about the routing key. Otherwise only that event
+//! is retried.
 //!
 //! # Limits
 //! PagerDuty documents 1,024 characters for a summary, 255 for a `dedup_key`, and 512 KB for an event (*Events API v2:

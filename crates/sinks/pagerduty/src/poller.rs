@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -114,6 +115,7 @@ impl<T: Transport> Poller<T> {
     async fn run(&self, responder: &dyn Responder) -> Result<Infallible, SinkError> {
         // The first poll checks the key, even if no alert is open.
         self.poll(responder).await?;
+        self.rest.is_failing.store(false, Ordering::Relaxed);
         responder.connected();
         loop {
             tokio::time::sleep(INTERVAL).await;
@@ -309,6 +311,7 @@ impl<T: Transport> Listener for Poller<T> {
 
     async fn listen(&self, responder: &dyn Responder) -> SinkError {
         let Err(error) = self.run(responder).await;
+        self.rest.is_failing.store(true, Ordering::Relaxed);
         error
     }
 

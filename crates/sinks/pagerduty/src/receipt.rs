@@ -16,6 +16,9 @@ pub(crate) struct Incident {
     /// The sequence of the event whose failed attempt may have opened the incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) opening: Option<u32>,
+    /// Whether that attempt has not yet looked for an older incident that absorbs the trigger. An episode does so once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) needs_check: bool,
 }
 
 /// How an incident was acknowledged.

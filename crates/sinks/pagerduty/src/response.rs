@@ -66,6 +66,17 @@ pub(crate) fn interpret_event(response: &Response<Bytes>, key: &str, now: DateTi
     interpret(response, key, now)
 }
 
+/// Like [`interpret_event`], for an event that opens no incident. Only PagerDuty's own rejection of the key proves that new
+/// incidents fail too; a proxy can refuse one request for its content.
+pub(crate) fn interpret_edit(response: &Response<Bytes>, key: &str, now: DateTime<Utc>) -> Reply {
+    match interpret_event(response, key, now) {
+        Reply::Failed(error) if !error.kind().backs_off() && !Body::parse(response).is_about_routing_key() => {
+            Reply::Failed(error.of_edit())
+        }
+        other => other,
+    }
+}
+
 /// Interprets `response`, and accepts only PagerDuty's own confirmation. Masks the routing key in messages.
 pub(crate) fn interpret(response: &Response<Bytes>, key: &str, now: DateTime<Utc>) -> Reply {
     let (status, body) = (response.status(), Body::parse(response));

@@ -1,5 +1,7 @@
 //! The requests to PagerDuty's REST API, and their responses.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -32,6 +34,8 @@ const RATE_PERIOD: Duration = Duration::from_mins(1);
 pub(crate) struct RestApi {
     pub(crate) endpoint: String,
     pub(crate) key: Secret,
+    /// Whether the last poll has failed.
+    pub(crate) is_failing: Arc<AtomicBool>,
 }
 
 /// A page of a list.

@@ -13,7 +13,7 @@ use tidegate_base::Random;
 use tidegate_event::{IssueEvent, IssueKey};
 
 pub use self::alert::{OpsgenieAlert, OpsgenieState};
-use self::queue::Queue;
+use self::queue::{Queue, Subject};
 use super::http::{Mock, header, http_mock, time_to_wait, with_header};
 use crate::conformance::Shown;
 use crate::server::json as json_response;
@@ -38,6 +38,8 @@ const NO_PERMISSION: u64 = 40_301;
 /// | `GET …/requests/{id}` | returns the result of a request; 404 while it is in the queue |
 /// | `GET …/{alias}`, `…/count` | returns an alert, or the number of open alerts |
 /// | a [refused](Self::with_refused) message | fails with 422 and names the field |
+///
+/// A path names an alert by its alias or its ID, depending on `identifierType`.
 ///
 /// Each change returns 202 and is processed [later](Self::with_lag), in order for each alias unless changes may
 /// [overtake](Self::with_overtaking) each other. Opsgenie does not document this order. A change that finds no open alert
@@ -82,6 +84,7 @@ struct Opsgenie {
     key_good: bool,
     may_read: bool,
     is_jsm: bool,
+    has_lookups: bool,
     /// The number of requests and the period.
     rate: Option<(usize, Duration)>,
     queue: Queue,
@@ -109,6 +112,7 @@ impl OpsgenieService {
             key_good: true,
             may_read: true,
             is_jsm,
+            has_lookups: !is_jsm,
             rate: None,
             queue,
         }))
@@ -132,6 +136,18 @@ impl OpsgenieService {
     /// same kind stay in order.
     pub fn with_overtaking(self) -> Self {
         self.0.lock().service.queue.overtaking = true;
+        self
+    }
+
+    /// Delays each close by `delay`, and lets other changes overtake it.
+    pub fn with_close_delay(self, delay: Duration) -> Self {
+        self.0.lock().service.queue.close_delay = delay;
+        self
+    }
+
+    /// Lets Jira Service Management return alerts, which Atlassian does not document. By default, a lookup fails with 404.
+    pub fn with_lookups(self) -> Self {
+        self.0.lock().service.has_lookups = true;
         self
     }
 
@@ -263,13 +279,17 @@ impl Mock<Opsgenie, OpsgenieRequest> {
             let response = with_header(response, "x-ratelimit-state", "THROTTLED");
             return with_header(response, "x-ratelimit-period-in-sec", &period.as_secs().max(1).to_string());
         }
-        if self.service.is_jsm && !JSM_OPERATIONS.contains(&operation) {
+        if operation == "get" && !self.service.has_lookups {
+            return failure(404, "No such operation");
+        }
+        if self.service.is_jsm && operation != "get" && !JSM_OPERATIONS.contains(&operation) {
             self.complaints.push(format!("{operation} is not documented for the key of an integration"));
             return failure(404, "No such operation");
         }
-        let is_by_alias =
-            request.uri().query().is_some_and(|query| query.split('&').any(|part| part == "identifierType=alias"));
-        if !["create", "status", "count"].contains(&operation) && !is_by_alias {
+        let has = |pair: &str| request.uri().query().is_some_and(|query| query.split('&').any(|part| part == pair));
+        let is_by_alias = has("identifierType=alias");
+        let subject = &if is_by_alias { Subject::Alias(subject.to_owned()) } else { Subject::Id(subject.to_owned()) };
+        if !["create", "status", "count"].contains(&operation) && !is_by_alias && !has("identifierType=id") {
             self.complaints.push(format!("{operation} without identifierType=alias"));
         }
         if *request.method() == Method::GET {
@@ -288,7 +308,7 @@ impl Mock<Opsgenie, OpsgenieRequest> {
     fn change(
         &mut self,
         operation: &str,
-        subject: &str,
+        subject: &Subject,
         request: &Request<Bytes>,
         now: DateTime<Utc>,
     ) -> Response<Bytes> {
@@ -307,25 +327,26 @@ impl Mock<Opsgenie, OpsgenieRequest> {
             self.complaints.push(format!("{operation}: {field} {message}"));
             return unprocessable(field, &message);
         }
-        let alias = if operation == "create" { body["alias"].as_str().unwrap_or_default() } else { subject }.to_owned();
+        let created = Subject::Alias(body["alias"].as_str().unwrap_or_default().to_owned());
+        let subject = if operation == "create" { &created } else { subject };
         let team = api_key(request).and_then(|key| self.service.teams.get(key)).cloned();
-        let id = self.service.queue.push(operation, alias, body, team, now);
+        let id = self.service.queue.push(operation, subject, body, team, now);
         self.process_due();
         json_response(202, &json!({ "result": "Request will be processed", "took": 0.02, "requestId": id }))
     }
 }
 
 impl Opsgenie {
-    fn read(&mut self, operation: &str, subject: &str) -> Response<Bytes> {
+    fn read(&mut self, operation: &str, subject: &Subject) -> Response<Bytes> {
         if !self.may_read {
             let message = "You are not authorized to perform this action";
             let body = json!({ "message": message, "code": NO_PERMISSION, "took": 0.01, "requestId": "r" });
             return json_response(403, &body);
         }
-        let found = match operation {
-            "count" => Some(json!({ "count": self.queue.alerts.iter().filter(|alert| alert.is_open()).count() })),
-            "status" => self.queue.status(subject),
-            "get" => self.queue.find(subject).map(|alert| alert.to_json()),
+        let found = match (operation, subject) {
+            ("count", _) => Some(json!({ "count": self.queue.alerts.iter().filter(|alert| alert.is_open()).count() })),
+            ("status", Subject::Id(id)) => self.queue.status(id),
+            ("get", _) => self.queue.find(subject).map(|alert| alert.to_json()),
             _ => None,
         };
         match (found, operation) {

@@ -8,7 +8,9 @@ use tidegate_event::internal::is_without_text;
 use tidegate_http::{Call, Step};
 use tidegate_sink::{Receipt, SinkError};
 
-use super::{Acknowledged, AlertReceipt, Change, Conversation, Next, status_path};
+use super::merge::Replacement;
+use super::{Change, Conversation, Next, status_path};
+use crate::receipt::{Acknowledged, AlertReceipt};
 use crate::{fields, payload};
 
 impl Conversation<'_> {
@@ -20,8 +22,14 @@ impl Conversation<'_> {
     fn request(&self) -> Result<Request<Bytes>, SinkError> {
         let issue = self.issue;
         let alert = |rest: &str| format!("/v2/alerts/{}{rest}?identifierType=alias", self.alias);
+        // The alias may belong to another alert by now.
+        let exact = |rest: &str| match &self.alert_id {
+            Some(id) => format!("/v2/alerts/{id}{rest}?identifierType=id"),
+            None => alert(rest),
+        };
         let (method, path, body) = match self.next {
             Next::Lookup(_) => (Method::GET, alert(""), None),
+            Next::Check | Next::AwaitClose(_) => (Method::GET, exact(""), None),
             Next::Poll { index, .. } => {
                 let id = self.queued.get(index).map(|(_, id)| id.as_str()).unwrap_or_default();
                 (Method::GET, status_path(id), None)
@@ -40,7 +48,7 @@ impl Conversation<'_> {
             Next::Change(Change::Acknowledge) => {
                 (Method::POST, alert("/acknowledge"), self.acknowledgement.map(payload::acknowledge))
             }
-            Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(self.closing())),
+            Next::Change(Change::Close) => (Method::POST, exact("/close"), Some(self.closing())),
         };
         let call = Call::new(method, self.context.endpoint, &path);
         let call = call.with_authorization("GenieKey", self.context.classifier.key).with_progress(self.progress());
@@ -66,6 +74,9 @@ impl Conversation<'_> {
         if self.issue.is_closed() {
             return payload::close(self.issue);
         }
+        if self.replacement == Replacement::Closing {
+            return payload::replace("This alert was still open when the problem had to page again.");
+        }
         let previous = self.prior.as_ref().and_then(|prior| prior.severity);
         if previous.is_some_and(|previous| previous < self.issue.severity) {
             return payload::replace(&format!("The severity has risen to {}.", self.issue.severity));
@@ -79,9 +90,18 @@ impl Conversation<'_> {
     /// Returns the receipt for the next attempt, in case this one fails. Once the new alert is requested, a retry must not
     /// close it again.
     fn progress(&self) -> Option<Receipt> {
+        let created = || AlertReceipt {
+            creating: Some(self.issue.sequence),
+            replacing: self.replacing.clone(),
+            ..self.receipt()
+        };
+        let creating = || AlertReceipt { unconfirmed: true, alert_id: None, ..created() };
         let receipt = match self.next {
-            Next::Change(Change::Create) => {
-                AlertReceipt { unconfirmed: true, creating: Some(self.issue.sequence), ..self.receipt() }
+            Next::Change(Change::Create) => creating(),
+            Next::Change(Change::Close) if self.replacement == Replacement::Closing => creating(),
+            Next::Check => {
+                let earlier = self.prior.as_ref().and_then(|prior| prior.failed_checks).unwrap_or(0);
+                AlertReceipt { failed_checks: Some(earlier.saturating_add(1)), ..created() }
             }
             Next::Change(Change::Close) => AlertReceipt {
                 severity: self.prior.as_ref()?.severity,

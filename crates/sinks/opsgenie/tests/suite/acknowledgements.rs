@@ -31,7 +31,7 @@ fn acknowledged(issue: IssueEvent) -> IssueEvent {
 #[tokio::test(start_paused = true)]
 async fn notifies_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
     for flavor in FLAVORS {
-        for lost in 1..=16 {
+        for lost in 1..=18 {
             let mut lane = new_lane(flavor);
             let disk = Episode::new("disk-usage");
             lane.lose(lost);
@@ -54,7 +54,7 @@ async fn notifies_after_an_acknowledgement_that_was_never_confirmed() {
     for flavor in FLAVORS {
         let mut lane = new_lane(flavor);
         let disk = Episode::new("disk-usage");
-        lane.lose(3);
+        lane.lose(4);
         assert!(!lane.attempt(acknowledged(disk.open())).await);
         assert_eq!(lane.states(), ["acknowledged"]);
         lane.deliver(disk.update()).await;
@@ -125,7 +125,7 @@ async fn an_alert_whose_acknowledgement_is_rejected_counts_as_delivered() {
 #[tokio::test(start_paused = true)]
 async fn a_more_severe_member_notifies_once_whichever_response_is_lost() {
     for flavor in FLAVORS {
-        for lost in 0..=4 {
+        for lost in 0..=5 {
             let mut lane = new_lane(flavor);
             let group = Episode::new("disk-usage");
             lane.deliver(group.open()).await;

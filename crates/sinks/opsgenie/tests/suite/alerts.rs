@@ -128,7 +128,7 @@ async fn an_episode_leaves_one_closed_alert_with_the_last_description() {
             assert_eq!((&*alert.description, &*alert.priority), (&*description(&last), "P5"), "{case}");
             assert_eq!(service.complaints(), [""; 0], "{case}");
             if !loses_responses && lag == 0 {
-                assert_eq!(service.requests().len(), 2 + 3 * 6 + 2, "no unnecessary requests");
+                assert_eq!(service.requests().len(), 3 + 3 * 6 + 2, "no unnecessary requests");
             }
         }
     }

@@ -51,6 +51,11 @@ pub(crate) fn applied() -> Response<Bytes> {
     processed(true, "Done")
 }
 
+/// The response to the lookup after a creation that has opened a new alert.
+pub(crate) fn new_alert() -> Response<Bytes> {
+    response(200, &json!({ "data": { "id": "an-alert", "status": "open", "count": 1 } }))
+}
+
 /// The status of a change that was not applied.
 pub(crate) fn not_applied(reason: &str) -> Response<Bytes> {
     processed(false, reason)

@@ -14,8 +14,8 @@ use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{
-    applied, body, delivered_before, forbidden, is_accepted, jsm, kind, not_applied, not_open, note, opsgenie, outcome,
-    path, pending, queued, request, response, step,
+    applied, body, delivered_before, forbidden, is_accepted, jsm, kind, new_alert, not_applied, not_open, note,
+    opsgenie, outcome, path, pending, queued, request, response, step,
 };
 
 /// A delivery that may have been applied before.
@@ -48,13 +48,14 @@ fn waits(delivery: &Delivery, responses: &[Response<Bytes>]) -> Vec<u64> {
 #[test]
 fn a_new_alert_is_created_and_polled_until_it_is_applied() {
     let open = sample::delivery(sample::issue());
-    let responses = [queued(), pending(), pending(), applied()];
+    let responses = [queued(), pending(), pending(), applied(), new_alert()];
     let poll = "GET /requests/id";
-    assert_eq!(paths(&opsgenie(), &open, &responses), ["POST ", poll, poll, poll]);
-    assert_eq!(waits(&open, &responses), [0, 1, 2, 5]);
+    assert_eq!(paths(&opsgenie(), &open, &responses), ["POST ", poll, poll, poll, "GET /an-alert"]);
+    assert_eq!(waits(&open, &responses), [0, 1, 2, 5, 0]);
     let Outcome::Accepted(Some(receipt)) = outcome(&opsgenie(), &open, &responses) else { panic!("not accepted") };
     let alias = sample::issue().key.id();
-    assert_eq!(receipt.as_str(), format!(r#"{{"alias":"{alias}","severity":"warning","key_hash":1326279396}}"#));
+    let rest = r#""alert_id":"an-alert","severity":"warning","key_hash":1326279396,"has_status":true"#;
+    assert_eq!(receipt.as_str(), format!(r#"{{"alias":"{alias}",{rest}}}"#));
 }
 
 #[test]
@@ -72,7 +73,8 @@ fn an_update_sends_three_changes_and_then_polls_each() {
 fn an_update_creates_the_alert_again_if_a_person_deleted_or_closed_it() {
     let update = delivered_before(sample::issue());
     for gone in [not_open(), not_applied("Alert does not exist"), not_applied("Alert is already closed")] {
-        let responses = [queued(), queued(), queued(), gone.clone(), gone.clone(), gone, queued(), applied()];
+        let responses =
+            [queued(), queued(), queued(), gone.clone(), gone.clone(), gone, queued(), applied(), new_alert()];
         assert_eq!(path(&opsgenie(), &update, &responses[..6]), "POST ");
         assert!(is_accepted(&outcome(&opsgenie(), &update, &responses)));
         let responses = [&responses[..7], &[ignored()]].concat();
@@ -142,7 +144,7 @@ fn a_repeated_creation_is_followed_by_an_update_if_the_text_changed() {
     let episode = Episode::new("disk-usage");
     let first = sample::delivery(episode.open()).with_maybe_applied();
     let creating = [vec![no_alert(); 4], vec![queued()]].concat();
-    let created = [&creating[..], &[pending(), applied()]].concat();
+    let created = [&creating[..], &[pending(), applied(), new_alert()]].concat();
     assert_eq!(path(&opsgenie(), &first, &creating), "GET /requests/id");
     assert!(is_accepted(&outcome(&opsgenie(), &first, &created)), "the first text needs no update");
 
@@ -166,7 +168,8 @@ fn a_delivery_ends_before_a_lane_cancels_it() {
     episode.open();
     let delivery = sample::delivery(episode.update()).with_maybe_applied();
     let mut responses =
-        [vec![no_alert(); 4], vec![queued()], vec![pending(); 4], vec![applied()], vec![queued(); 3]].concat();
+        [vec![no_alert(); 4], vec![queued()], vec![pending(); 4], vec![applied(), new_alert()], vec![queued(); 3]]
+            .concat();
     while let Ok(Step::Send { .. }) = step(&opsgenie(), &delivery, &responses) {
         responses.push(pending());
         assert!(responses.len() < 50);
@@ -177,8 +180,11 @@ fn a_delivery_ends_before_a_lane_cancels_it() {
 }
 
 #[test]
-fn a_forbidden_lookup_leads_to_a_creation_and_a_failed_one_does_not() {
-    for status in [402, 403] {
+fn a_refused_lookup_leads_to_a_creation_and_a_failed_one_does_not() {
+    for status in [401, 402, 403, 404, 405] {
+        assert_eq!(path(&opsgenie(), &repeated(), &[response(status, &json!("<html>"))]), "POST ");
+    }
+    for status in [401, 402, 403] {
         let forbidden = response(status, &json!({ "message": "no", "code": 40_301, "requestId": "r" }));
         assert_eq!(path(&opsgenie(), &repeated(), &[forbidden]), "POST ");
     }
@@ -187,7 +193,6 @@ fn a_forbidden_lookup_leads_to_a_creation_and_a_failed_one_does_not() {
         (response(502, &json!("")), Unavailable),
         (response(200, &json!("what?")), Unconfirmed),
         (alert("resting"), Unconfirmed),
-        (response(401, &json!({ "message": "no" })), Unauthorized),
     ] {
         assert_eq!(kind(&outcome(&opsgenie(), &repeated(), &[response])), Some(expected));
     }
@@ -197,16 +202,16 @@ fn a_forbidden_lookup_leads_to_a_creation_and_a_failed_one_does_not() {
 fn jira_service_management_gets_updates_as_notes() {
     let episode = Episode::new("disk-usage");
     let open = sample::delivery(episode.open());
-    let responses = [queued(), applied()];
-    assert_eq!(paths(&jsm(), &open, &responses), ["POST ", "GET /requests/id"]);
+    let responses = [queued(), applied(), no_alert()];
+    assert_eq!(paths(&jsm(), &open, &responses), ["POST ", "GET /requests/id", "GET /an-alert"]);
     assert!(is_accepted(&outcome(&jsm(), &open, &responses)));
     assert!(is_accepted(&outcome(&jsm(), &open.with_maybe_applied(), &responses)), "the first text needs no note");
 
     let worse = episode.update_at(Severity::Critical);
     let repeated = sample::delivery(worse.clone()).with_maybe_applied();
-    let responses = [queued(), applied(), queued(), applied()];
+    let responses = [queued(), applied(), no_alert(), queued(), applied()];
     let poll = "GET /requests/id";
-    assert_eq!(paths(&jsm(), &repeated, &responses), ["POST ", poll, "POST /alias/notes", poll]);
+    assert_eq!(paths(&jsm(), &repeated, &responses), ["POST ", poll, "GET /an-alert", "POST /alias/notes", poll]);
     assert!(is_accepted(&outcome(&jsm(), &repeated, &responses)));
     let worse = delivered_before(worse);
     assert_eq!(path(&jsm(), &worse, &[]), "POST /alias/notes");
@@ -227,7 +232,8 @@ fn jira_service_management_gets_updates_as_notes() {
 #[test]
 fn jira_service_management_creates_the_alert_again_with_another_key() {
     let episode = Episode::new("disk-usage");
-    let Outcome::Accepted(Some(receipt)) = outcome(&jsm(), &sample::delivery(episode.open()), &[queued(), applied()])
+    let Outcome::Accepted(Some(receipt)) =
+        outcome(&jsm(), &sample::delivery(episode.open()), &[queued(), applied(), no_alert()])
     else {
         panic!("no receipt")
     };
@@ -242,9 +248,9 @@ fn jira_service_management_accepts_with_a_202_if_it_reports_no_status() {
     let open = sample::delivery(sample::issue());
     let gateway = |status| response(status, &json!({ "message": "no Route matched with those values" }));
     for refusal in [gateway(401), gateway(403), gateway(404), gateway(405), gateway(410), forbidden()] {
-        assert!(is_accepted(&outcome(&jsm(), &open, &[queued(), refusal.clone()])), "{refusal:?}");
+        assert!(is_accepted(&outcome(&jsm(), &open, &[queued(), refusal.clone(), refusal.clone()])), "{refusal:?}");
     }
-    let pending = [queued(), pending(), pending(), pending()];
+    let pending = [queued(), pending(), pending(), pending(), no_alert()];
     assert_eq!(path(&jsm(), &open, &pending[..3]), "GET /requests/id");
     assert!(is_accepted(&outcome(&jsm(), &open, &pending)), "after 8 s");
     for (status, expected) in [(429, Throttled), (503, Unavailable)] {

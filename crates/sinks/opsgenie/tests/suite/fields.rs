@@ -40,7 +40,7 @@ fn a_rejected_alert_is_created_again_without_responders() {
         || response(422, &json!({ "message": "Invalid", "errors": { "responders": "invalid" }, "requestId": "r" }));
     let again = body(&open, &[invalid()]);
     assert_eq!((&again["priority"], &again["responders"]), (&json!("P1"), &Value::Null));
-    let accepted = step(&open, &[invalid(), queued(), applied()]);
+    let accepted = step(&open, &[invalid(), queued(), applied(), common::new_alert()]);
     assert!(matches!(accepted, Step::Done(Outcome::Accepted(Some(receipt))) if receipt.note().is_some()));
     assert!(matches!(step(&open, &[invalid(), invalid()]), Step::Done(Outcome::Rejected(_))));
 }

@@ -14,6 +14,7 @@ mod conformance;
 mod conversation;
 mod fields;
 mod network;
+mod older_alerts;
 mod promises;
 mod requests;
 mod responses;

@@ -13,8 +13,8 @@ use tidegate_sink_opsgenie::Opsgenie;
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{
-    KEY, applied, delivered_before, forbidden, is_accepted, jsm, kind, message, not_applied, not_open, note, now,
-    opsgenie, outcome, path, pending, queued, response, step,
+    KEY, applied, delivered_before, forbidden, is_accepted, jsm, kind, message, new_alert, not_applied, not_open, note,
+    now, opsgenie, outcome, path, pending, queued, response, step,
 };
 use tidegate_harness::recorded::{Recorded, recorded};
 
@@ -115,7 +115,9 @@ fn recorded_statuses_of_queued_changes_have_their_outcome() {
         let Some(case) = recorded.name.strip_prefix("request_status.") else { continue };
         let status = recorded.response;
         let responses = [queued(), status.clone()];
-        let outcomes = [open(), closed()].map(|delivery| name(step(&opsgenie(), &delivery, &responses)));
+        let checked = [&responses[..], &[new_alert()]].concat();
+        let of_open = if matches!(case, "created" | "closed") { &checked[..] } else { &responses };
+        let outcomes = [name(step(&opsgenie(), &open(), of_open)), name(step(&opsgenie(), &closed(), &responses))];
         let responses = [queued(), queued(), queued(), status, applied(), applied()];
         match case {
             "created" | "closed" => {
@@ -195,7 +197,7 @@ fn responses_of_a_gateway_are_not_taken_for_those_of_the_service() {
             (jsm(), closed(), vec![]),
             (opsgenie(), open(), vec![queued()]),
             (opsgenie(), closed(), vec![queued()]),
-            (opsgenie(), repeated.clone(), vec![]),
+            (opsgenie(), repeated.clone(), vec![gateway.clone()]),
         ] {
             let responses = [before, vec![gateway.clone()]].concat();
             let outcome = outcome(&dialect, &delivery, &responses);
@@ -213,7 +215,7 @@ fn responses_of_a_gateway_are_not_taken_for_those_of_the_service() {
     for status in [402, 403] {
         let gateway = response(status, &json!({ "message": "Forbidden" }));
         assert_eq!(kind(&outcome(&opsgenie(), &closed(), &[queued(), gateway.clone()])), Some(Unauthorized));
-        assert_eq!(kind(&outcome(&opsgenie(), &repeated, std::slice::from_ref(&gateway))), Some(Unauthorized));
+        assert_eq!(kind(&outcome(&opsgenie(), &repeated, &vec![gateway.clone(); 2])), Some(Unauthorized));
         assert_eq!(probe(&opsgenie(), &[gateway]).expect_err("a gateway").kind(), Unauthorized);
     }
 }
@@ -229,7 +231,7 @@ fn a_queued_change_counts_as_applied_only_without_read_access() {
         (from_service(402, "no"), None),
     ];
     for (status, expected) in table {
-        let outcome = outcome(&opsgenie(), &open(), &[queued(), status.clone()]);
+        let outcome = outcome(&opsgenie(), &open(), &[queued(), status.clone(), status.clone()]);
         assert_eq!(kind(&outcome), expected, "{status:?}");
         assert_eq!(is_accepted(&outcome), expected.is_none(), "{status:?}");
     }
@@ -238,7 +240,7 @@ fn a_queued_change_counts_as_applied_only_without_read_access() {
     assert_eq!(kind(&outcome(&opsgenie(), &open(), &responses)), Some(Unavailable));
     // Jira Service Management omits the wrapper `data`.
     let unwrapped = response(200, &json!({ "isSuccess": true, "success": true, "status": "Created alert" }));
-    assert!(is_accepted(&outcome(&opsgenie(), &open(), &[queued(), unwrapped])));
+    assert!(is_accepted(&outcome(&opsgenie(), &open(), &[queued(), unwrapped, new_alert()])));
 }
 
 #[test]
@@ -275,6 +277,28 @@ fn a_change_that_the_plan_does_not_include_rejects_only_a_new_alert() {
     assert!(note(&outcome(&opsgenie(), &update(), &responses)).contains("your plan"));
     let outcome = outcome(&opsgenie(), &open(), &[queued(), status]);
     assert!(matches!(&outcome, Outcome::Rejected(reason) if reason.message.contains("your plan")), "{outcome:?}");
+}
+
+#[test]
+fn a_failed_edit_or_acknowledgement_delays_no_other_event() {
+    let acknowledged = delivered_before(sample::acknowledged(sample::issue()));
+    for (dialect, edits) in [(opsgenie(), 3), (jsm(), 1)] {
+        let gateway = |status| response(status, &json!("<html>"));
+        for refusal in [forbidden(), from_service(402, "no"), gateway(400), gateway(403), gateway(404), gateway(405)] {
+            let refusals = vec![refusal.clone(); edits];
+            assert!(note(&outcome(&dialect, &update(), &refusals)).contains(refusal.status().as_str()));
+            assert_eq!(path(&dialect, &acknowledged, &refusals), "POST /alias/acknowledge");
+            let responses = [vec![queued(); edits], vec![applied(); edits], vec![refusal]].concat();
+            assert!(note(&outcome(&dialect, &acknowledged, &responses)).starts_with("not acknowledged"));
+        }
+        for failure in [from_service(401, "no"), from_service(500, "no"), gateway(501)] {
+            let Outcome::Failed(error) = outcome(&dialect, &update(), &[failure]) else { panic!("not failed") };
+            assert!(error.kind() == Unavailable && error.is_of_item(), "{error:?}");
+        }
+        assert_eq!(kind(&outcome(&dialect, &update(), &[from_service(429, "no")])), Some(Throttled));
+    }
+    let responses = [vec![queued(); 3], vec![from_service(401, "no")]].concat();
+    assert!(matches!(outcome(&opsgenie(), &update(), &responses), Outcome::Failed(error) if error.is_of_item()));
 }
 
 #[test]

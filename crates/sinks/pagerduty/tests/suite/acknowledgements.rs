@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use tidegate_base::Secret;
+use tidegate_event::internal::Onset;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice, Stability};
 use tidegate_harness::pager::Lane;
 use tidegate_harness::simulation::world::{Level, World};
@@ -42,6 +44,31 @@ async fn pages_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
         lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
         lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
         assert_eq!(lane.states(), ["resolved", "triggered"], "{lost}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_incident_that_was_acknowledged_before_the_problem_began_is_replaced_once() {
+    let (later, earlier) = (Onset::At(DateTime::<Utc>::MAX_UTC), Onset::At(DateTime::UNIX_EPOCH));
+    let (replaced, continued) = (&["resolved", "triggered"][..], &["acknowledged"][..]);
+    for (api_key, onset, expected) in [
+        (API_KEY, later, replaced),
+        (API_KEY, earlier, continued),
+        (API_KEY, Onset::BeforeFirstMeasurement, continued),
+        ("a-revoked-key", later, continued),
+    ] {
+        // After a lost lookup, which is the second or third request, the retry only triggers.
+        for lost in [0, 1, 4, 5] {
+            let mut lane = new_lane(Some(api_key));
+            lane.deliver(Episode::new("disk-usage").open()).await;
+            assert!(lane.network.mock.acknowledge_by_hand(&sample::key("disk-usage").id()));
+            lane.lose_receipt();
+            let mut open = Episode::of(sample::key("disk-usage"), sample::episode(60)).open();
+            onset.attach(&mut open);
+            lane.lose(lost);
+            lane.deliver(open).await;
+            assert_eq!(lane.states(), expected, "{api_key} {onset:?} {lost}");
+        }
     }
 }
 

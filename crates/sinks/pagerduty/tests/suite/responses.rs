@@ -42,6 +42,22 @@ fn recorded_responses_have_their_expected_outcome() {
 }
 
 #[test]
+fn a_refused_edit_or_acknowledgement_pauses_only_if_pagerduty_rejects_the_key() {
+    let open = sample::delivery(sample::issue());
+    let Outcome::Accepted(Some(receipt)) = outcome(&open, &[ok()]) else { panic!("no receipt") };
+    let edit = open.with_prior(receipt.clone());
+    let acknowledged = sample::delivery(sample::acknowledged(sample::issue())).with_prior(receipt);
+    for status in [401, 403, 404, 410] {
+        let refusal = response(status, &json!("<html>"));
+        for outcome in [outcome(&edit, std::slice::from_ref(&refusal)), outcome(&acknowledged, &[ok(), refusal])] {
+            assert!(matches!(&outcome, Outcome::Failed(error) if error.is_of_item()), "{outcome:?}");
+            assert_eq!(kind(&outcome), Some(Unavailable));
+        }
+    }
+    assert_eq!(kind(&outcome(&edit, &[invalid(&["Invalid routing key"])])), Some(Unauthorized));
+}
+
+#[test]
 fn each_status_has_its_outcome() {
     let table = [
         (vec![301, 302, 307, 308, 404, 405, 407, 410, 421], Some(Misconfigured)),

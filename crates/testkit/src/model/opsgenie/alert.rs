@@ -72,6 +72,7 @@ impl OpsgenieAlert {
             "priority": self.priority,
             "status": if self.is_open() { "open" } else { "closed" },
             "count": self.count,
+            "details": self.created["details"],
         })
     }
 }

@@ -9,6 +9,13 @@ use tidegate_base::Random;
 
 use super::alert::{OpsgenieAlert, OpsgenieState};
 
+/// The name of an alert or a request in a path.
+#[derive(Debug)]
+pub(super) enum Subject {
+    Alias(String),
+    Id(String),
+}
+
 /// A change in the queue.
 #[derive(Debug)]
 struct Change {
@@ -16,6 +23,8 @@ struct Change {
     id: String,
     operation: String,
     alias: String,
+    /// The alert that it names by ID.
+    alert_id: Option<String>,
     body: Value,
     /// Whether it arrived while the integration was turned off.
     discarded: bool,
@@ -24,6 +33,10 @@ struct Change {
 }
 
 impl Change {
+    fn subject(&self) -> Subject {
+        self.alert_id.clone().map_or_else(|| Subject::Alias(self.alias.clone()), Subject::Id)
+    }
+
     fn responders(&self) -> Vec<String> {
         if let Some(team) = &self.team {
             return vec![team.clone()];
@@ -40,6 +53,8 @@ pub(super) struct Queue {
     pub(super) lag: Option<(Random, Duration)>,
     /// Whether only changes of the same kind stay in order.
     pub(super) overtaking: bool,
+    /// The delay of each close. Other changes overtake it.
+    pub(super) close_delay: Duration,
     /// Whether the integration is turned off, so that new changes will not be applied.
     pub(super) discarding: bool,
     /// Alerts with this text in their message are ignored.
@@ -60,22 +75,30 @@ impl Queue {
     pub(super) fn push(
         &mut self,
         operation: &str,
-        alias: String,
+        subject: &Subject,
         body: Value,
         team: Option<String>,
         now: DateTime<Utc>,
     ) -> String {
+        let (alias, alert_id) = match subject {
+            Subject::Alias(alias) => (alias.clone(), None),
+            Subject::Id(id) => {
+                (self.find(subject).map(|alert| alert.alias.clone()).unwrap_or_default(), Some(id.clone()))
+            }
+        };
         self.accepted += 1;
         let id = format!("5d2f6b1e-0c3a-4b7e-9a51-{:012x}", self.accepted);
         let lag = self.lag.as_mut().map_or(Duration::ZERO, |(random, longest)| {
             let longest = if random.one_in(4) { *longest } else { *longest / 8 };
             random.duration(longest)
         });
-        let precedes = |change: &&Change| change.alias == alias && (!self.overtaking || change.operation == operation);
+        let lag = if operation == "close" { lag + self.close_delay } else { lag };
+        let may_overtake = self.overtaking || !self.close_delay.is_zero();
+        let precedes = |change: &&Change| change.alias == alias && (!may_overtake || change.operation == operation);
         let earliest = self.changes.iter().filter(precedes).map(|change| change.due).max().unwrap_or(now);
         let due = (now + TimeDelta::from_std(lag).unwrap_or_default()).max(earliest);
         let (operation, discarded) = (operation.to_owned(), self.discarding);
-        self.changes.push(Change { due, id: id.clone(), operation, alias, body, discarded, team });
+        self.changes.push(Change { due, id: id.clone(), operation, alias, alert_id, body, discarded, team });
         id
     }
 
@@ -106,9 +129,13 @@ impl Queue {
         self.results.get(id).cloned()
     }
 
-    /// Returns the open alert of `alias`, or else the last one that is not deleted.
-    pub(super) fn find(&mut self, alias: &str) -> Option<&mut OpsgenieAlert> {
-        let exists = |alert: &&mut OpsgenieAlert| alert.alias == alias && alert.state != OpsgenieState::Deleted;
+    /// Returns the open alert of `subject`, or else the last one that is not deleted.
+    pub(super) fn find(&mut self, subject: &Subject) -> Option<&mut OpsgenieAlert> {
+        let is_named = |alert: &OpsgenieAlert| match subject {
+            Subject::Alias(alias) => alert.alias == *alias,
+            Subject::Id(id) => alert.id == *id,
+        };
+        let exists = |alert: &&mut OpsgenieAlert| is_named(alert) && alert.state != OpsgenieState::Deleted;
         self.alerts.iter_mut().filter(exists).max_by_key(|alert| alert.is_open())
     }
 
@@ -124,7 +151,7 @@ impl Queue {
             }
             return ("Created alert".to_owned(), Some(self.create(change)));
         }
-        let Some(alert) = self.find(&change.alias).filter(|alert| alert.is_open()) else {
+        let Some(alert) = self.find(&change.subject()).filter(|alert| alert.is_open()) else {
             return (format!("There is no open alert with alias [{}].", change.alias), None);
         };
         let names = Some((alert.id.clone(), alert.alias.clone()));
@@ -146,7 +173,7 @@ impl Queue {
     }
 
     fn create(&mut self, change: &Change) -> (String, String) {
-        if let Some(alert) = self.find(&change.alias).filter(|alert| alert.is_open()) {
+        if let Some(alert) = self.find(&change.subject()).filter(|alert| alert.is_open()) {
             alert.count += 1;
             return (alert.id.clone(), alert.alias.clone());
         }
