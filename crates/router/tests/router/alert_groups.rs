@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::Severity;
+use tidegate_event::internal::Onset;
 use tidegate_router::{InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings, Selector};
 use tidegate_sink::Profile;
 use tidegate_store::Space;
@@ -48,6 +49,24 @@ async fn group_is_one_message_that_shows_each_close_through_crashes() {
     assert_eq!((chat.calls().len(), closed.episode, closed.is_closed(), members(&world)), (3, opened.episode, true, 0));
     assert!(closed.cause.contains("- no longer reported") && closed.cause.contains("instance=a"), "{closed:?}");
     assert_eq!(pager.accepted(), ["Down a open", "Down b open", "Down a closed", "Down b closed"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_is_as_new_as_its_newest_member_through_a_crash() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let builder = || world.router().with_integration(grouped(&chat, 5));
+    let earlier = alert(&world, "Down", "a", "");
+    wait(10).await;
+    let router = run(builder()).await;
+    submit(&router, &[&earlier]).await;
+    router.crash().await;
+
+    let router = run(builder()).await;
+    wait(10).await;
+    assert_eq!(Onset::of(&last(&chat)), Onset::BeforeFirstMeasurement);
+    let began_at = world.now();
+    submit(&router, &[&alert(&world, "Down", "b", "severity=critical")]).await;
+    assert_eq!(Onset::of(&last(&chat)), Onset::At(began_at));
 }
 
 #[tokio::test(start_paused = true)]
