@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidegate_event::IssueEvent;
 use tidegate_router::STORE_FAILING;
 use tidegate_sink_opsgenie::Flavor;
 use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService};
 use tidegate_testkit::sample;
 
-use crate::common::{body, request};
+use crate::common::{body, queued, request};
 use crate::simulation::{NAME, dialect};
 use tidegate_harness::simulation::truth::{Truth, is_sent_to};
 
@@ -17,9 +17,14 @@ fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(error()) }
 }
 
-/// The body that creates or closes the alert of `issue`.
+/// The body that creates or closes the alert of `issue`. A recovery creates none, so it has the fields of its update.
 fn first_body(issue: &IssueEvent) -> Value {
-    body(&request(&dialect(Flavor::Opsgenie), &sample::delivery(issue.clone()), &[]).1)
+    let delivery = sample::delivery(issue.clone());
+    let after = |count| body(&request(&dialect(Flavor::Opsgenie), &delivery, &vec![queued(); count]).1);
+    if issue.is_closed() || !issue.waits_to_close() {
+        return after(0);
+    }
+    json!({ "message": after(0)["message"], "description": after(1)["description"], "priority": after(2)["priority"] })
 }
 
 /// Whether the alert has the current text and priority of `issue`.
@@ -31,8 +36,9 @@ fn is_up_to_date(alert: &OpsgenieAlert, issue: &IssueEvent) -> bool {
 /// Checks that a delivery about `issue` that was just accepted is applied.
 pub(crate) fn check_accepted(service: &OpsgenieService, issue: &IssueEvent) -> Result<(), String> {
     let alerts = service.alerts_of(&issue.key);
-    let is_applied = if issue.is_closed() {
-        !alerts.iter().any(OpsgenieAlert::is_open)
+    let has_open = alerts.iter().any(OpsgenieAlert::is_open);
+    let is_applied = if issue.is_closed() || (issue.waits_to_close() && !has_open) {
+        !has_open
     } else {
         alerts.iter().any(|alert| is_up_to_date(alert, issue) && (alert.is_open() || alert.by_hand))
     };
