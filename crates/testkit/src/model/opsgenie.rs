@@ -77,6 +77,7 @@ pub struct OpsgenieRequest {
     pub status: u16,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct Opsgenie {
     key: String,
     /// The team of each additional key.
