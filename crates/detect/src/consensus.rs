@@ -14,7 +14,7 @@ use crate::cadence::Cadence;
 use crate::cluster::{derive_state, samples};
 use crate::figure::duration;
 use crate::internal::waiting_to_close;
-use crate::resources::{Resources, State as _, Tracked};
+use crate::resources::{Resources, State as _, Tracked, join_progress, split_progress};
 use crate::sequence::Span;
 use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use alert::Alerts;
@@ -463,11 +463,13 @@ impl Detector for ClusterConsensus {
     }
 
     fn save_progress(&self) -> Option<String> {
-        self.subjects.save_progress("")
+        join_progress(self.subjects.save_progress(""), self.clusters.save_progress(""))
     }
 
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        self.subjects.restore_progress("", saved, pause);
+        let (subjects, clusters) = split_progress(saved);
+        self.subjects.restore_progress("", subjects, pause);
+        self.clusters.restore_progress("", clusters, pause);
     }
 
     fn forget_issue(&mut self, issue: &IssueEvent) {

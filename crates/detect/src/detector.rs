@@ -33,8 +33,8 @@ use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 /// - **Missing data never closes an issue.** Close it after a measurement that proves the recovery.
 /// - Compare times of signals only with each other. `tick` gets the time of this machine, and other clocks differ.
 /// - If the detector tracks its open issues, restore them from the issue events at the start; otherwise they never close.
-/// - If an issue takes time to open, implement [`save_progress`](Self::save_progress) and
-///   [`restore_progress`](Self::restore_progress), or a program that restarts often never alerts.
+/// - If an issue takes time to open or to close, implement [`save_progress`](Self::save_progress) and
+///   [`restore_progress`](Self::restore_progress), or a program that restarts often never gets that far.
 /// - If the problem began before its issue opens, add that time with [`IssueKey::with_began_at`].
 /// - Name your metrics and logs in [`inputs`](Self::inputs), so that the router skips the detector for all others.
 /// - Limit the memory for input that can grow.

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 use tidegate_event::fleet;
 use tidegate_event::internal::{Circumstances, MACHINE_LABEL, configured_resource, is_same_node, saved, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, Sample, figure, text};
@@ -64,27 +65,35 @@ enum Clock {
 }
 
 /// The state of an issue that a log line opened. Times are in milliseconds.
-#[derive(Debug, Default)]
+///
+/// Its serialized form is its progress. The other fields are restored from the issue.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct LoggedIssue {
+    #[serde(skip)]
     details: Option<IssueDetails>,
     /// The cause in one sentence, for the issues that this one explains.
+    #[serde(skip)]
     reason: Option<Name>,
     /// The configured node, if the issue belongs to a pod on it.
+    #[serde(skip)]
     machine: Option<Name>,
     /// The number of lines that reported the problem.
     lines: f64,
     /// When the time without another such line began, by each [`Clock`]: the last one, or the first other sign of the node
-    /// after it or after missing data.
+    /// after it or after missing data. Each restart of the agent moves it forward by its downtime.
     quiet_since: [Option<i64>; 2],
     /// The time of the last line that reported the problem.
     last: Option<i64>,
     /// The same from before the start of the agent.
+    #[serde(skip)]
     last_before_start: Option<i64>,
     /// When the issue opened, if that was before the start of the agent.
+    #[serde(skip)]
     opened_before_start: Option<i64>,
     /// Whether the failed operation was started again.
     is_retried: bool,
-    /// `None` for an issue from before the start of the agent.
+    /// `None` for an issue from before the start of the agent, without saved progress.
     aftermath: Option<Aftermath>,
     returned: Return,
 }
@@ -108,6 +117,23 @@ impl State for LoggedIssue {
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
         self.returned = Return::restored(saved(&issue.key).circumstances.comeback);
+    }
+
+    fn skip(&mut self, pause: i64) {
+        self.quiet_since.iter_mut().flatten().for_each(|since| *since += pause);
+        self.returned.skip(pause);
+    }
+
+    fn restore(&mut self, saved: Self) {
+        // After a crash, the issue may have a line or be an episode that the progress lacks.
+        let is_of_earlier_episode =
+            saved.last.zip(self.opened_before_start).is_some_and(|(last, opened)| last < opened);
+        if saved.lines < self.lines || is_of_earlier_episode {
+            return;
+        }
+        (self.lines, self.last, self.quiet_since) = (saved.lines, saved.last, saved.quiet_since);
+        (self.is_retried, self.aftermath) = (saved.is_retried, saved.aftermath);
+        self.returned.restore(saved.returned);
     }
 }
 

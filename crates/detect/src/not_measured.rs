@@ -8,7 +8,7 @@ use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{Event, IssueEvent, Reading, Resource, Sample, Severity, Signal};
 
 use crate::figure::on;
-use crate::resources::{Resources, State};
+use crate::resources::{Resources, State, join_progress, split_progress};
 use crate::sequence::Sequence;
 use crate::{BlindSpot, Condition, CoverageLine, Detector, Finding, Inputs, IssueDetails, PendingIssue, Threshold};
 
@@ -146,14 +146,12 @@ impl Detector for NotMeasured {
         self.nodes.blind_spot()
     }
 
-    /// Returns a line for the nodes, and one for the losses if there are any.
     fn save_progress(&self) -> Option<String> {
-        let Some(losses) = self.losses.save_progress("") else { return self.nodes.save_progress() };
-        Some(format!("{}\n{losses}", self.nodes.save_progress().unwrap_or_default()))
+        join_progress(self.nodes.save_progress(), self.losses.save_progress(""))
     }
 
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        let (nodes, losses) = saved.split_once('\n').unwrap_or((saved, ""));
+        let (nodes, losses) = split_progress(saved);
         self.nodes.restore_progress(nodes, pause);
         self.losses.restore_progress("", losses, pause);
     }

@@ -18,6 +18,7 @@ mod progress;
 mod unlisted;
 
 pub(crate) use left_out::LeftOut;
+pub(crate) use progress::{join_progress, split_progress};
 
 /// How long a silent resource without an issue is kept, in milliseconds.
 const FORGET_AFTER: i64 = 3_600_000;
@@ -42,7 +43,7 @@ pub(crate) trait State: Default {
         self.skip(step);
     }
 
-    /// Returns whether there is anything to save.
+    /// Returns whether the state is worth saving.
     fn has_progress(&self) -> bool {
         true
     }
@@ -90,7 +91,7 @@ struct Problem {
     /// The reported reason why the state is unknown.
     unknown: Option<Box<str>>,
     /// The cause to close the issue with, if the source has listed its subjects without this one.
-    unlisted: Option<&'static str>,
+    unlisted: Option<Name>,
 }
 
 static NO_PROBLEM: Problem = Problem { began_at: None, unknown: None, unlisted: None };
@@ -280,7 +281,7 @@ impl<T: State> Resources<T> {
             if now < stale_at {
                 return Some(stale_at);
             }
-            if let Some(cause) = tracked.problem().unlisted {
+            if let Some(cause) = tracked.problem().unlisted.as_deref() {
                 findings.push(finding(&self.kind, resource, Condition::cleared(cause), at).last_seen(tracked.last));
                 return None;
             }

@@ -1,5 +1,7 @@
 //! Helpers for the tests of the detectors.
 
+use std::time::Duration;
+
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::saved;
@@ -67,6 +69,21 @@ pub(crate) fn tick(detector: &mut impl Detector, seconds: i64) -> Vec<Finding> {
     let mut findings = Vec::new();
     detector.tick(at(seconds), &mut findings);
     findings
+}
+
+/// Replaces a detector as a restart of the router does. `findings`: all earlier ones, which give the open issues.
+pub(crate) fn restart<D: Detector>(detector: &mut D, mut new: D, findings: &[Finding], pause: u64) {
+    let mut ledger = Ledger::new(Random::seeded(1));
+    for finding in findings {
+        ledger.apply(finding.clone());
+    }
+    for issue in ledger.open() {
+        observe(&mut new, &issue.clone().into());
+    }
+    if let Some(saved) = detector.save_progress() {
+        new.restore_progress(&saved, Duration::from_secs(pause));
+    }
+    *detector = new;
 }
 
 pub(crate) fn details(finding: &Finding) -> &IssueDetails {

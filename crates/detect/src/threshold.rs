@@ -204,8 +204,8 @@ impl Threshold {
         let silence = to_ms(self.stale_after) / 2;
         for resource in self.series.open_and_silent(&cluster, sample.at.timestamp_millis(), silence) {
             let low = format!("The {} is no longer reported; only high values are.", self.subject);
-            let cause = self.series.unlisted(&resource).unwrap_or(&low);
-            findings.push(self.series.close_gone(&resource, cause, sample.at));
+            let unlisted = self.series.unlisted(&resource);
+            findings.push(self.series.close_gone(&resource, unlisted.as_deref().unwrap_or(&low), sample.at));
         }
         self.common.insert(cluster.cluster, sample.value());
     }

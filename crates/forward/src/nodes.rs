@@ -91,7 +91,7 @@ struct Node {
     #[serde(default)]
     is_replacement: bool,
     /// Since when it has been silent while a new machine reports, in milliseconds.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     replaced_since: Option<i64>,
 }
 

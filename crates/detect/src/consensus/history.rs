@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use tidegate_event::{ClusterState, Name, NodeState, Resource, Sample};
 
 use super::availability::Availability;
@@ -22,14 +23,19 @@ const LONGEST_CRASH: i64 = 60_000;
 /// The time in which the round arrives that proves a leader.
 const PROOF_MARGIN: i64 = 5_000;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct History {
+    #[serde(skip)]
     timing: Timing,
     links: Links,
+    #[serde(skip)]
     pub(super) surplus: Surplus,
     /// The samples since the last round, for a source that sends no state.
+    #[serde(skip)]
     pub(super) samples: Vec<Sample>,
     /// The writes or writers that waited in the last round, each with a summary.
+    #[serde(skip)]
     pub(super) stalls: Vec<(Resource, String)>,
     /// The latest rounds in a row in which the cluster was unavailable.
     outage: Streak,
@@ -65,11 +71,21 @@ impl State for History {
         self.joining.clear();
     }
 
-    fn rewind(&mut self, step: i64) {
-        self.outage.rewind(step);
-        self.joining.values_mut().for_each(Sequence::end);
+    /// The reports of links keep their times, because a link may have recovered during the pause.
+    fn skip(&mut self, pause: i64) {
+        self.outage.skip(pause);
+        self.joining.values_mut().for_each(|rounds| rounds.skip(pause));
         let starts = self.starts.values_mut().map(|(_, at)| at);
-        self.outage_at.iter_mut().chain(&mut self.unproven_since).chain(starts).for_each(|at| *at += step);
+        self.outage_at.iter_mut().chain(&mut self.unproven_since).chain(starts).for_each(|at| *at += pause);
+    }
+
+    fn rewind(&mut self, step: i64) {
+        self.skip(step);
+        self.joining.values_mut().for_each(Sequence::end);
+    }
+
+    fn has_progress(&self) -> bool {
+        self.outage.has_fault() || !self.links.is_empty() || !self.starts.is_empty() || !self.joining.is_empty()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tidegate_event::{ClusterState, Name};
 
 use crate::clock::to_ms;
@@ -17,10 +18,10 @@ pub const LINK_PAUSE: Duration = Duration::from_secs(8);
 const BLAME: i64 = 120_000;
 
 /// The recent reports of nodes that list another node as dead, although both respond.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Links {
     /// The time of the last report, by the reporting and the reported node.
-    reports: BTreeMap<(Name, Name), i64>,
+    reports: BTreeMap<Name, BTreeMap<Name, i64>>,
     /// The time of the last fault of each node.
     faults: BTreeMap<Name, i64>,
     /// The time of the last round.
@@ -31,9 +32,18 @@ impl Links {
     /// Adds the reports of a round, and forgets old ones.
     pub(super) fn add(&mut self, state: &ClusterState, at: i64) {
         self.at = at;
-        self.reports.retain(|_, reported_at| (at - *reported_at).abs() <= WINDOW);
+        self.reports.retain(|_, reports| {
+            reports.retain(|_, reported_at| (at - *reported_at).abs() <= WINDOW);
+            !reports.is_empty()
+        });
         self.faults.retain(|_, fault_at| (at - *fault_at).abs() <= BLAME);
-        self.reports.extend(state.broken_links.iter().map(|link| (link.clone(), at)));
+        for (reporter, other) in &state.broken_links {
+            self.reports.entry(reporter.clone()).or_default().insert(other.clone(), at);
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.reports.is_empty() && self.faults.is_empty()
     }
 
     /// Records the nodes that have a fault in the last round.
@@ -48,8 +58,8 @@ impl Links {
 
     /// Returns whether a link is broken, and one of its ends has reported that in the last seconds.
     pub(super) fn is_still_broken(&self, a: &Name, b: &Name) -> bool {
-        let last = |reporter: &Name, other: &Name| self.reports.get(&(reporter.clone(), other.clone())).copied();
-        self.is_broken(a, b) && last(a, b).max(last(b, a)).is_some_and(|at| self.at - at <= to_ms(LINK_PAUSE))
+        let last = self.last_report(a, b).max(self.last_report(b, a));
+        self.is_broken(a, b) && last.is_some_and(|at| self.at - at <= to_ms(LINK_PAUSE))
     }
 
     /// Returns whether two nodes have each listed the other as dead.
@@ -59,6 +69,10 @@ impl Links {
 
     /// Returns whether one node has recently listed another as dead.
     pub(super) fn has_reported(&self, reporter: &Name, other: &Name) -> bool {
-        self.reports.contains_key(&(reporter.clone(), other.clone()))
+        self.last_report(reporter, other).is_some()
+    }
+
+    fn last_report(&self, reporter: &Name, other: &Name) -> Option<i64> {
+        self.reports.get(reporter)?.get(other).copied()
     }
 }

@@ -47,6 +47,10 @@ impl Streak {
         at - self.bad.since().unwrap_or(at)
     }
 
+    pub(super) fn has_fault(&self) -> bool {
+        self.bad.since().is_some()
+    }
+
     /// Returns the number of rounds since the last fault.
     pub(super) fn good_rounds(&self) -> u32 {
         self.good.count()

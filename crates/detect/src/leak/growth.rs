@@ -24,7 +24,7 @@ pub(super) struct Clients {
     /// The numbers of calls and written events since the start of the node.
     #[serde(skip)]
     pub(super) work: [Option<f64>; LOAD.len()],
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     leak: Option<Leak>,
 }
 
@@ -54,13 +54,15 @@ struct Growth {
 }
 
 /// The metric of an open issue.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(super) struct Leak {
     pub(super) metric: usize,
     pub(super) start: f64,
     highest: f64,
-    /// When it reached that value; `None` until the first measurement after a restart.
+    /// When it reached that value; `None` until the first measurement without saved progress.
     grew_at: Option<i64>,
+    /// The time since then in which the router was down.
+    paused: i64,
 }
 
 /// The effect of a measurement on an issue.
@@ -125,6 +127,10 @@ impl State for Clients {
     /// A leak continues during missing data.
     fn reset(&mut self) {}
 
+    fn skip(&mut self, pause: i64) {
+        self.leak.iter_mut().for_each(|leak| leak.paused += pause);
+    }
+
     fn rewind(&mut self, step: i64) {
         for growth in &mut self.growths {
             growth.period = growth.period.map(|(began, lowest)| (began + step, lowest));
@@ -136,6 +142,7 @@ impl State for Clients {
 
     fn restore(&mut self, saved: Self) {
         self.growths = saved.growths;
+        self.leak = self.leak.map(|leak| saved.leak.filter(|saved| saved.metric == leak.metric).unwrap_or(leak));
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
@@ -144,7 +151,7 @@ impl State for Clients {
         let start = value(START).unwrap_or_default();
         let (metric, highest) =
             (0..).zip(METRICS).find_map(|(metric, (name, _))| Some((metric, value(name)?))).unwrap_or_default();
-        self.leak = Some(Leak { metric, start, highest, grew_at: None });
+        self.leak = Some(Leak { metric, start, highest, grew_at: None, paused: 0 });
     }
 }
 
@@ -156,7 +163,7 @@ impl Tracked<Clients> {
         let period = (open_after / PERIODS).max(1);
         let is_leaking = growth.add(value, work, at, period);
         if is_leaking && self.state.leak.is_none() {
-            self.state.leak = Some(Leak { metric, start: growth.start, highest: value, grew_at: None });
+            self.state.leak = Some(Leak { metric, start: growth.start, highest: value, grew_at: None, paused: 0 });
             // The lowest value of a period shows the growth in the one before.
             let lasted = period.saturating_mul(growth.periods + 1);
             self.open(at.saturating_sub(lasted));
@@ -167,11 +174,11 @@ impl Tracked<Clients> {
         let leak = self.state.leak.as_mut().filter(|leak| leak.metric == metric)?;
         if value > leak.highest || leak.grew_at.is_none() {
             leak.highest = leak.highest.max(value);
-            leak.grew_at = Some(at);
+            (leak.grew_at, leak.paused) = (Some(at), 0);
         }
         let verdict = if value <= leak.start.midpoint(leak.highest) {
             LeakChange::Fallen
-        } else if leak.grew_at.is_some_and(|grew_at| at - grew_at >= open_after) {
+        } else if leak.grew_at.is_some_and(|grew_at| at - grew_at - leak.paused >= open_after) {
             LeakChange::Steady(leak.grew_at)
         } else {
             return Some(LeakChange::Met(*leak));

@@ -1,5 +1,5 @@
 use super::*;
-use crate::test_util::{at, cause, details, node, observe, open_issue, verdicts};
+use crate::test_util::{at, cause, details, node, observe, open_issue, restart, verdicts};
 
 fn detector() -> ClientLeak {
     ClientLeak::builder().build().expect("valid")
@@ -90,4 +90,16 @@ fn rise_of_clients_that_make_more_calls_is_a_leak_only_if_it_stays() {
         }
         assert_eq!(!findings.is_empty(), opens);
     }
+}
+
+#[test]
+fn restarts_pause_the_time_without_growth() {
+    let mut running = detector();
+    let mut findings = play(&mut running, 0..271, leak);
+    // It runs for 50 minutes of each hour.
+    for start in (281..581).step_by(60) {
+        restart(&mut running, detector(), &findings, 600);
+        findings.extend(play(&mut running, start..start + 50, |_| 580.0));
+    }
+    assert_eq!(verdicts(&findings).last().map(String::as_str), Some("33600 cleared"));
 }

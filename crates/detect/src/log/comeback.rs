@@ -1,6 +1,7 @@
 //! Decides whether a node is back after a crash or a truncation, and what is left to do then.
 
 use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 use tidegate_event::figure::time;
 use tidegate_event::internal::Comeback;
 use tidegate_event::{ClusterChange, ClusterState, Name, NodeState};
@@ -17,7 +18,8 @@ const MEMBER_FOR: i64 = 28_500;
 pub(super) const CHECK_AGAIN: &str = "Check why the node has stopped again, and start the node unless it runs. ";
 
 /// The work that remains when the node is back.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum Aftermath {
     /// A restart does not repair the problem, so the node never counts as back.
     Damage,
@@ -48,18 +50,38 @@ impl Aftermath {
 }
 
 /// The signs of a node since the last line that reported its problem.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Return {
+    /// The issue has it.
+    #[serde(skip)]
     pub(super) comeback: Option<Comeback>,
     /// Whether the process that logged the line has ended. Not each fatal error ends it.
     pub(super) has_restarted: bool,
-    /// The process that is a member, and the first round that has shown this.
-    member: Option<(Option<Name>, DateTime<Utc>)>,
+    member: Option<Membership>,
+}
+
+/// The process that is a member.
+#[derive(Debug, Serialize, Deserialize)]
+struct Membership {
+    instance: Option<Name>,
+    /// The first round that has shown it.
+    since: DateTime<Utc>,
+    /// The milliseconds since then in which the agent was not running.
+    paused: i64,
 }
 
 impl Return {
     pub(super) fn restored(comeback: Option<Comeback>) -> Self {
         Self { comeback, has_restarted: comeback.is_some(), member: None }
+    }
+
+    pub(super) fn restore(&mut self, saved: Self) {
+        self.has_restarted |= saved.has_restarted;
+        self.member = saved.member;
+    }
+
+    pub(super) fn skip(&mut self, pause: i64) {
+        self.member.iter_mut().for_each(|member| member.paused += pause);
     }
 
     /// Starts the count again, after missing data.
@@ -71,14 +93,16 @@ impl Return {
     pub(super) fn observe(&mut self, node: &NodeState, state: &ClusterState, at: DateTime<Utc>) -> bool {
         self.has_restarted |=
             !node.is_alive() || state.changes.contains(&ClusterChange::Restarted(node.member.clone()));
-        let is_other = self.member.as_ref().is_some_and(|(instance, since)| *instance != node.instance || *since > at);
+        let is_other = self.member.as_ref().is_some_and(|member| member.instance != node.instance || member.since > at);
         if is_other {
             self.member = None;
         }
         let comeback = if node.role.is_some_and(is_member) {
-            let (_, since) = self.member.get_or_insert_with(|| (node.instance.clone(), at));
+            let member =
+                self.member.get_or_insert_with(|| Membership { instance: node.instance.clone(), since: at, paused: 0 });
+            let lasted = (at - member.since).num_milliseconds() - member.paused;
             match self.comeback {
-                _ if self.has_restarted && (at - *since).num_milliseconds() >= MEMBER_FOR => Some(Comeback::IsBack),
+                _ if self.has_restarted && lasted >= MEMBER_FOR => Some(Comeback::IsBack),
                 Some(_) if is_other => Some(Comeback::WasBack),
                 comeback => comeback,
             }
@@ -92,7 +116,7 @@ impl Return {
 
     /// Returns the sentence for the cause, with a leading space.
     pub(super) fn sentence(&self) -> String {
-        let sentence = |(_, since): &(_, DateTime<Utc>)| format!(" The node was a member again at {}.", time(*since));
+        let sentence = |member: &Membership| format!(" The node was a member again at {}.", time(member.since));
         self.member.as_ref().map(sentence).unwrap_or_default()
     }
 }

@@ -25,7 +25,7 @@ const VERIFICATION: &str = "Verification of chunk";
 ///   errors end the process, but not all. Those that an orderly shutdown causes do not count.
 /// - **Closes** when the node is running, 10 minutes after the last such line. Its log, its up time and its
 ///   gossip show that it is running. If it crashes at each start, the issue stays open. A silent node may be down, so
-///   silence never closes the issue. After missing data or a restart of tidegate, the 10 minutes begin again.
+///   silence never closes the issue. After missing data, the 10 minutes begin again. A restart of tidegate pauses them.
 /// - **Reports that the node is back** once a new process has been a member for 30 s, except after a failed verification.
 /// - **Unknown** after 5 minutes without a sign of the node.
 /// - **Severity**: critical.

@@ -62,6 +62,18 @@ macro_rules! outage_detector {
                 self.outages.nodes.blind_spot()
             }
 
+            fn save_progress(&self) -> Option<String> {
+                let progress = self.outages.nodes.save_progress("");
+                $(let progress = $crate::resources::join_progress(progress, self.$state.save());)?
+                progress
+            }
+
+            fn restore_progress(&mut self, saved: &str, pause: Duration) {
+                let parts = $crate::resources::split_progress(saved);
+                self.outages.nodes.restore_unordered(parts.0, pause);
+                $(self.$state.restore(parts.1);)?
+            }
+
             fn forget_issue(&mut self, issue: &tidegate_event::IssueEvent) {
                 self.outages.nodes.remove(issue.key.resource());
             }

@@ -142,6 +142,14 @@ impl Detector for ScavengeFailed {
         self.nodes.blind_spot()
     }
 
+    fn save_progress(&self) -> Option<String> {
+        self.nodes.save_progress("")
+    }
+
+    fn restore_progress(&mut self, saved: &str, pause: Duration) {
+        self.nodes.restore_unordered(saved, pause);
+    }
+
     fn forget_issue(&mut self, issue: &IssueEvent) {
         self.nodes.remove(issue.key.resource());
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use serde::{Deserialize, Serialize};
 use tidegate_event::{LogRecord, Resource};
 
 use super::{is_interrupted, is_start};
@@ -17,7 +18,7 @@ const SAME_PROCESS: TimeDelta = TimeDelta::seconds(1);
 #[derive(Debug, Default)]
 pub(super) struct Shutdowns(BTreeMap<Resource, Shutdown>);
 
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 struct Shutdown {
     process: Option<u64>,
     /// The time of its last step, and of the last step or error.
@@ -32,6 +33,15 @@ impl Shutdown {
 }
 
 impl Shutdowns {
+    /// Returns the shutdowns as text, so that an error after a reload still counts as their consequence.
+    pub(super) fn save(&self) -> Option<String> {
+        if self.0.is_empty() { None } else { serde_json::to_string(&Vec::from_iter(&self.0)).ok() }
+    }
+
+    pub(super) fn restore(&mut self, text: &str) {
+        self.0.extend(serde_json::from_str::<Vec<(Resource, Shutdown)>>(text).unwrap_or_default());
+    }
+
     #[inline]
     pub(super) fn observe(&mut self, record: &LogRecord) {
         if record.message.starts_with("=====") && record.message.contains("] IS SHUT") {

@@ -8,9 +8,10 @@ use tidegate_event::figure::time;
 use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Reading, Resource, Sample, Signal};
 
 use super::{LINES, MAX_NODES};
+use crate::clock::to_ms;
 use crate::figure::decimal;
 use crate::list::{Entries, PROJECTIONS};
-use crate::resources::LeftOut;
+use crate::resources::{LeftOut, join_progress, split_progress};
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, Threshold};
 
 const WARNING: &str = "Checkpoint size for the Projection ";
@@ -21,7 +22,7 @@ const KEEP: TimeDelta = TimeDelta::days(1);
 #[derive(Debug)]
 pub struct StateSize {
     measured: Threshold,
-    /// The projections with an issue from a line, and the time of that line.
+    /// The projections with an issue from a line, and the time of that line. Each restart moves it forward by its downtime.
     logged: BTreeMap<Resource, DateTime<Utc>>,
     entries: Entries,
     left_out: LeftOut,
@@ -110,7 +111,7 @@ impl Detector for StateSize {
                 if **issue.key.kind() == *self.kind()
                     && issue.evidence.iter().any(|reading| *reading.name == *LINES) =>
             {
-                self.logged.insert(issue.key.resource().clone(), issue.at);
+                self.logged.insert(issue.key.resource().clone(), issue.last_seen_at().unwrap_or(issue.at));
                 return;
             }
             Signal::Retired { resource, .. } => self.logged.retain(|projection, _| !resource.covers(projection)),
@@ -136,11 +137,19 @@ impl Detector for StateSize {
     }
 
     fn save_progress(&self) -> Option<String> {
-        self.measured.save_progress()
+        let logged = Vec::from_iter(&self.logged);
+        let logged = if logged.is_empty() { None } else { serde_json::to_string(&logged).ok() };
+        join_progress(self.measured.save_progress(), logged)
     }
 
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        self.measured.restore_progress(saved, pause);
+        let (measured, logged) = split_progress(saved);
+        self.measured.restore_progress(measured, pause);
+        for (resource, saved_at) in serde_json::from_str::<Vec<(Resource, DateTime<Utc>)>>(logged).unwrap_or_default() {
+            if let Some(at) = self.logged.get_mut(&resource) {
+                *at = saved_at.max(*at).checked_add_signed(TimeDelta::milliseconds(to_ms(pause))).unwrap_or(*at);
+            }
+        }
     }
 
     fn forget_issue(&mut self, issue: &IssueEvent) {

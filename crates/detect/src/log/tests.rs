@@ -11,6 +11,7 @@ use crate::{Condition, Detector, Finding};
 
 mod errors;
 mod pods;
+mod restarts;
 mod state_size;
 
 const COMPLETED: &str =

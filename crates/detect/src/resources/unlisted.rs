@@ -1,7 +1,7 @@
 //! Closes the issues of subjects that their source no longer lists.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Resource, Sample};
+use tidegate_event::{Name, Resource, Sample};
 
 use super::{Resources, State, Tracked};
 use crate::list::List;
@@ -43,7 +43,7 @@ impl<T: State> Resources<T> {
                     tracked.clear_unlisted();
                 } else if !tracked.is_open() {
                     tracked.was_listed = false;
-                } else if tracked.problem_mut().unlisted.replace(cause).is_none() {
+                } else if tracked.problem_mut().unlisted.replace(cause.into()).is_none() {
                     tracked.received_at = received_at;
                 }
             });
@@ -68,8 +68,8 @@ impl<T: State> Resources<T> {
     }
 
     /// Returns the cause to close the issue of `resource` with, if it is missing in the last list.
-    pub(crate) fn unlisted(&self, resource: &Resource) -> Option<&'static str> {
-        self.get(resource)?.problem().unlisted
+    pub(crate) fn unlisted(&self, resource: &Resource) -> Option<Name> {
+        self.get(resource)?.problem().unlisted.clone()
     }
 
     /// Removes a resource that no longer exists. Returns the finding that closes its issue.

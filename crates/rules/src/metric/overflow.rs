@@ -19,7 +19,7 @@ pub(super) struct Overflow {
     series: HashMap<u64, i64, FixedState>,
     /// One of the series.
     example: Option<Resource>,
-    /// When a sample was last left out; `i64::MAX` until the first tick after a restart.
+    /// When a sample was last left out; `i64::MAX` until the first tick after a restart without saved progress.
     last: Option<i64>,
     /// When the issue was last reported.
     reported: Option<i64>,
@@ -49,6 +49,16 @@ impl Overflow {
 
     pub(super) fn resume(&mut self) {
         self.last.get_or_insert(i64::MAX);
+    }
+
+    /// Returns when a sample was last left out, while the issue is open.
+    pub(super) fn last(&self) -> Option<i64> {
+        self.last
+    }
+
+    /// Continues the wait of an open issue.
+    pub(super) fn restore(&mut self, last: Option<i64>) {
+        self.last = self.last.map(|resumed| last.unwrap_or(resumed));
     }
 
     pub(super) fn tick(&mut self, settings: &Settings, now: i64) -> Option<Finding> {

@@ -134,8 +134,8 @@ impl Series {
 
     /// Returns whether it has anything that a restart would lose.
     pub(super) fn has_progress(&self, settings: &Settings) -> bool {
-        let counts_silence = self.is_open() && settings.close_absent.is_some();
-        settings.is_absent() || settings.query.rate.is_some() || self.sequence.since().is_some() || counts_silence
+        // The silence of an open issue counts until it is stale, or closes.
+        settings.is_absent() || settings.query.rate.is_some() || self.sequence.since().is_some() || self.is_open()
     }
 
     /// Continues a saved series. `was_open`: whether it had an issue then.

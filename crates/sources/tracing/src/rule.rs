@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, Detector, Finding, Inputs, IssueDetails};
 use tidegate_event::{Event, IssueKey, LogRecord, Name, Resource, Severity, Signal, figure};
 use tracing::Level;
@@ -153,6 +153,23 @@ impl Detector for RuleDetector {
             }
             !is_resolved
         });
+    }
+
+    /// Returns the start of each quiet period in milliseconds, by the ID of its issue.
+    fn save_progress(&self) -> Option<String> {
+        let periods =
+            self.open.iter().filter_map(|(key, since)| Some((key.id().to_string(), (*since)?.timestamp_millis())));
+        let periods: BTreeMap<String, i64> = periods.collect();
+        if periods.is_empty() { None } else { serde_json::to_string(&periods).ok() }
+    }
+
+    fn restore_progress(&mut self, saved: &str, pause: Duration) {
+        let periods: BTreeMap<String, i64> = serde_json::from_str(saved).unwrap_or_default();
+        let pause = TimeDelta::from_std(pause).unwrap_or(TimeDelta::MAX);
+        for (key, since) in &mut self.open {
+            let saved = periods.get(&key.id().to_string()).copied().and_then(DateTime::from_timestamp_millis);
+            *since = saved.and_then(|since| since.checked_add_signed(pause));
+        }
     }
 }
 

@@ -147,6 +147,17 @@ async fn an_issue_closes_after_a_restart_even_on_another_node() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_restart_pauses_the_quiet_period() {
+    let program = async {
+        fail_payment();
+        wait(40).await;
+    };
+    let world = World::new().run(builder(), program).await;
+    wait(1_000).await;
+    assert!((1_060..=1_063).contains(&world.run(builder(), wait(30)).await.seconds_open()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn drops_are_reported_and_restart_the_quiet_period() {
     let program = async {
         fail_payment();

@@ -1,7 +1,7 @@
 //! Rounds that follow each other within seconds while something is wrong.
 
 use super::*;
-use crate::test_util::Receive;
+use crate::test_util::{Receive, restart};
 
 /// Plays one round every 3 s, with the samples of the KurrentDB source. Returns the findings.
 fn play(detector: &mut ClusterConsensus, rounds: impl IntoIterator<Item = Vec<NodeView>>) -> Vec<Finding> {
@@ -172,4 +172,25 @@ fn running_nodes_get_time_to_agree_after_an_outage() {
     play(&mut detector, std::iter::repeat_with(leaderless).take(10));
     let findings = play_from(&mut detector, 30, std::iter::repeat_n(converging, 5));
     assert_eq!(of_node(findings, "b"), ["42 met"]);
+}
+
+#[test]
+fn reloads_change_nothing_about_an_outage_or_a_node_that_has_started() {
+    let outage = vec![response("a", 1, &["a Unknown", "b -Follower", "c -Follower"]), refused("b"), refused("c")];
+    for (nodes, starts) in [(outage, 0.0), (broken(), 1.0)] {
+        let [steady, reloaded] = [false, true].map(|reloads| {
+            let (mut running, mut findings) = (detector(), Vec::new());
+            for second in (0..30).step_by(3) {
+                let starts = Sample::new("kurrentdb.recent_starts", node("c"), starts, "{start}", at(second));
+                observe(&mut running, &starts.expect("finite").into());
+                findings.extend(play_from(&mut running, second, [nodes.clone()]));
+                if reloads {
+                    restart(&mut running, detector(), &findings, 0);
+                }
+            }
+            verdicts(&findings)
+        });
+        assert_eq!(steady[0], "15 met");
+        assert_eq!(reloaded, steady);
+    }
 }

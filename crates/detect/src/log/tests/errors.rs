@@ -101,6 +101,12 @@ fn archive_fails_from_the_tenth_retry_until_a_chunk_is_archived() {
 }
 
 #[test]
+fn restart_pauses_the_quiet_time_of_the_archive() {
+    let parts: [&[Step]; 2] = [&[retry(0, "StoreChunk", 10)], &[Line(649, "x"), Line(650, "x")]];
+    assert_eq!(restarts::across(PluginFailure::archive, 50, &parts), ["0 met", "650 cleared"]);
+}
+
+#[test]
 fn unreachable_archive_is_no_storage_error() {
     let exception = "System.TimeoutException\n   at KurrentDB.Core.Services.Archive.Storage.ArchiveStorage.ReadAsync";
     let steps = [line(0, LogLevel::Error, READ, exception), Line(600, "Another line")];

@@ -47,3 +47,9 @@ fn issue_closes_after_a_deletion_an_upgrade_or_a_day() {
         assert!(expected.is_none_or(|expected| cause(&findings[0]).starts_with(expected)), "{findings:?}");
     }
 }
+
+#[test]
+fn restarts_pause_the_day() {
+    let parts: [&[Step]; 3] = [&[warning()], &[Tick(5_000)], &[Tick(86_599), Tick(86_600)]];
+    assert_eq!(restarts::across(detector, 100, &parts), ["0 met", "86600 cleared"]);
+}

@@ -98,3 +98,23 @@ fn a_series_that_continues_with_further_labels_is_not_absent() {
     (0..10).for_each(|_| run.scrape(&[("m", "db", 1.0)]));
     assert_eq!(run.story(), "");
 }
+
+#[test]
+fn reloads_do_not_keep_the_issue_about_max_series_open() {
+    let rule = || for_a_minute(100.0).with_max_series(1);
+    let mut run = Run::new(rule());
+    run.scrape(&[("m", "x", 1.0), ("m", "y", 1.0)]);
+    for _ in 0..6 {
+        run = run.restart(rule(), 0).silence(1);
+    }
+    assert_eq!(run.story(), "open 1, closed 61");
+}
+
+#[test]
+fn reloads_do_not_hide_that_an_issue_is_stale() {
+    let mut run = Run::new(for_a_minute(100.0)).values(&[200.0; 5]);
+    for _ in 0..6 {
+        run = run.restart(for_a_minute(100.0), 0).silence(1);
+    }
+    assert!(run.last().stale, "{}", run.story());
+}

@@ -14,12 +14,12 @@ use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, Fact, firing, kind};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Nodes, Services, Timers};
-use crate::simulation::net::schedule::{Behaviour, Destination, MINUTE, NodeChange, POLL, Schedule, ServiceKind, Step};
+use crate::simulation::net::schedule::{Behaviour, Destination, MINUTE, POLL, Schedule, ServiceKind, Step};
 use crate::simulation::search::pick;
 
 #[test]
 fn reload_moves_nothing_by_more_than_a_poll() {
-    Promise { schedule, violations, known_faults: &[QUIET_TIME, EXPIRY, FAILING_SERVICE, FAILING_LISTENER] }.check();
+    Promise { schedule, violations, known_faults: &[EXPIRY, FAILING_SERVICE, FAILING_LISTENER] }.check();
 }
 
 /// Returns a schedule for one chat, with a reload each minute after `steps`.
@@ -27,11 +27,6 @@ fn with_reloads(steps: &[Step]) -> Schedule {
     let steps = [steps, &[Step::Wait(MINUTE), Step::Reload].repeat(12)].concat();
     Schedule::new(&[Destination::new(ServiceKind::Chat)], &steps)
 }
-
-const QUIET_TIME: KnownFault = KnownFault {
-    situation: "a reload begins the ten minutes again after which `node-fatal` and `log-truncation` close",
-    example: || with_reloads(&[Step::Node(0, NodeChange::Crash), Step::Wait(1), Step::Node(0, NodeChange::Start)]),
-};
 
 const EXPIRY: KnownFault = KnownFault {
     situation: "a reload postpones the expiry of a Prometheus alert",
@@ -112,7 +107,6 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
         Milestone::CanDeliver(..) => None,
     };
     let fault = match (milestone, kind) {
-        (Milestone::Closed(_), Some("node-fatal" | "log-truncation")) if run == "without" => &QUIET_TIME,
         (Milestone::Opened(_) | Milestone::Closed(_), Some("Slow")) if has_abandoned_alert => &EXPIRY,
         (_, Some("listener-unavailable")) if has_failing_listener => &FAILING_LISTENER,
         (Milestone::CanDeliver(..) | Milestone::Sent(..), _) | (_, Some("sink-unavailable")) if has_failing_service => {
