@@ -199,6 +199,14 @@ impl<'a> Target<'a> {
     }
 }
 
+/// Returns the remedy for a node that does not replicate, and refuses credentials that the other nodes accept.
+pub(crate) fn repair_replication(node: &str) -> String {
+    format!(
+        "Check the log of {node} for replication errors, and its disk and its network to the leader. Keep the other nodes \
+         running until it has caught up. Leave the credentials as they are: a node receives a new password through replication."
+    )
+}
+
 /// Returns the repair of a damaged database. The other nodes must have its events before its files are moved.
 pub(crate) fn replace_data(target: &Target<'_>) -> String {
     format!(

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::fleet;
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
 
-use self::alert::{Sign, Skip};
+use self::alert::{LONG_GAP, Sign, Skip};
 use crate::consumer_reading::{Details, Exposure, GroupDetails, LogPosition};
 use crate::internal::replaced;
 use crate::resources::{Resources, State};
@@ -31,7 +31,8 @@ const MIN_BEHIND: u32 = 4;
 /// - **Opens** if a group could lose its waiting messages before the reload, and has had fewer messages since. A busy group
 ///   on `$all` refills its buffer, so it opens if its checkpoint had passed a full buffer.
 /// - **Closes** when a person closes it. A further skip of the group replaces the issue with a new one.
-/// - **Missing data**: if the source has missed details before the reload, nothing opens.
+/// - **Missing data**: if the source has missed details before the reload, or the agent was down for more than 40 s
+///   at that time, nothing opens.
 ///
 /// **Limits**: it misses the skip of a backlog that is less than a minute old. It also misses some skips in groups with a fast
 /// consumer, replayed messages, no deliveries or a truncated checkpoint.
@@ -52,15 +53,22 @@ pub struct SubscriptionSkipped {
 struct Group {
     /// The last checkpoint in `$all` at which it was not exposed.
     safe: Option<LogPosition>,
-    /// Its state if it was exposed or a reload awaits its second details. A restart of the agent leaves a gap.
-    #[serde(skip)]
+    /// Its state if it was exposed or a reload awaits its second details.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     history: Option<Box<History>>,
     /// The last details, unless a request was missed since.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     last: Option<Box<GroupDetails>>,
+    /// The end of the log in the last details, which are saved without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    log_end: Option<u64>,
+    /// The time since the last details in which the agent was not running.
+    #[serde(skip)]
+    paused: i64,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 enum History {
     Exposed(Before),
     /// With the first details after the reload, and their time.
@@ -68,13 +76,14 @@ enum History {
 }
 
 /// The state of an exposed group.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Before {
     details: GroupDetails,
     at: i64,
     exposure: Exposure,
-    /// The details before these.
+    /// The details before these, and the end of the log at that time.
     earlier: GroupDetails,
+    earlier_end: Option<u64>,
     /// The details in a row in which it was exposed and had not read up to the end.
     behind_for: u32,
     safe: Option<LogPosition>,
@@ -84,8 +93,12 @@ impl Group {
     /// Adds details. Returns the skip that they show.
     fn add(&mut self, details: &GroupDetails, at: i64) -> Option<Skip> {
         let earlier = self.last.replace(Box::new(*details)).filter(|earlier| !details.is_reloaded_since(earlier));
+        let earlier_end = std::mem::replace(&mut self.log_end, details.log_end);
+        let has_gap = std::mem::take(&mut self.paused) > LONG_GAP;
         let (mut skip, mut behind_for) = (None, 0);
         match self.history.take().map(|history| *history) {
+            // The consumers may have finished the messages before the reload.
+            Some(History::Exposed(before)) if before.is_reloaded_in(details) && has_gap => {}
             Some(History::Exposed(before)) if before.is_reloaded_in(details) => {
                 self.history = Some(Box::new(History::Reloaded(before, *details, at)));
                 return None;
@@ -102,7 +115,15 @@ impl Group {
             (None, _) => self.safe = details.checkpoint_in_all().or(self.safe),
             (Some(exposure), Some(earlier)) => {
                 let behind_for = if details.is_live { 0 } else { behind_for.saturating_add(1) };
-                let before = Before { details: *details, at, exposure, earlier: *earlier, behind_for, safe: self.safe };
+                let before = Before {
+                    details: *details,
+                    at,
+                    exposure,
+                    earlier: *earlier,
+                    earlier_end,
+                    behind_for,
+                    safe: self.safe,
+                };
                 self.history = Some(Box::new(History::Exposed(before)));
             }
             (Some(_), None) => {}
@@ -122,7 +143,7 @@ impl Before {
         let Self { details, earlier, .. } = self;
         details.is_of_all
             && self.behind_for >= MIN_BEHIND
-            && earlier.log_end.is_some_and(|end| details.checkpoint >= Some(end))
+            && self.earlier_end.is_some_and(|end| details.checkpoint >= Some(end))
             && details.delivered.saturating_sub(earlier.delivered) < earlier.waiting()
     }
 
@@ -145,8 +166,12 @@ impl State for Group {
         (self.history, self.last) = (None, None);
     }
 
+    fn skip(&mut self, pause: i64) {
+        self.paused = pause;
+    }
+
     fn has_progress(&self) -> bool {
-        self.safe.is_some()
+        self.safe.is_some() || self.history.is_some() || self.last.as_ref().is_some_and(|last| last.unfinished() > 0)
     }
 }
 

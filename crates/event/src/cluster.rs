@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use self::loss::EventLoss;
-pub use self::node::{NodeState, Presence};
+pub use self::node::{NodeState, Presence, Replication};
 pub use self::setup::ClusterSetup;
 pub use self::size::{ClusterSize, SizeSource};
 use crate::node_name::is_name_of;

@@ -5,6 +5,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 pub use crate::attachments::{
     Addressee, BeforeRemark, Circumstances, Comeback, Escalation, Reported, Saved, SteadyTimes, WorstState,
 };
+pub use crate::cluster::Replication;
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
 pub use crate::handover::{is_without_text, to_moved, without_text};

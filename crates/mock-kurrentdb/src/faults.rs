@@ -222,6 +222,11 @@ impl Cluster {
         self.with(node, |node| node.faults.stalled = true);
     }
 
+    /// Makes a node respond with 401 to each HTTP request with credentials, as it does until it has copied the password.
+    pub fn forget_password(&self, node: usize) {
+        self.with(node, |node| node.faults.lacks_password = true);
+    }
+
     /// Hangs the disk of a node until its process ends. It keeps its role, but does not flush its next write.
     pub fn hang_disk(&self, node: usize) {
         self.with(node, |node| node.faults.unflushed = node.process.runs().then_some(0));

@@ -82,6 +82,8 @@ pub(crate) struct Faults {
     pub(crate) slow: Duration,
     /// Whether replication to it is stopped.
     pub(crate) stalled: bool,
+    /// Whether it refuses all credentials.
+    pub(crate) lacks_password: bool,
     /// The bytes that wait for its disk, if that hangs.
     pub(crate) unflushed: Option<i64>,
     /// The start of a scavenge that does not end.

@@ -68,7 +68,7 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
     let response = if node.faults.http == Some(HttpFault::Unavailable) || (user != User::Anonymous && !runs) {
         // A node that is starting cannot check credentials.
         with_header(empty(503), "retry-after", "5")
-    } else if user == User::Unknown {
+    } else if user == User::Unknown || (user == User::Known && node.faults.lacks_password) {
         with_header(empty(401), "www-authenticate", "X-Basic realm=\"ESDB\"")
     } else if world.settings.forbidden.iter().any(|forbidden| forbidden == path) {
         // Unlike invalid credentials, without a header.

@@ -7,7 +7,7 @@ use super::commits::check_disks;
 use super::words::{list, machines, with_verb};
 use crate::figure::elapsed;
 use crate::kinds::commands::{ERRORS, STATUS};
-use crate::remedy::plain_name;
+use crate::remedy::{plain_name, repair_replication};
 use crate::start::{START_IT, START_ON};
 
 /// The first state of a node. It lasts for minutes with a large database.
@@ -28,6 +28,8 @@ pub(super) enum NodeFault {
         /// Whether there is no connection, and the other nodes have none either.
         is_down: bool,
     },
+    /// It does not replicate, and refuses the credentials. It may lack the part of the log that has the password.
+    StuckAndRefusing,
     /// These nodes list it as dead.
     Dead {
         reporters: Vec<Name>,
@@ -131,6 +133,7 @@ impl NodeFault {
         match self {
             Self::Unreadable { is_down: true, .. } => format!("node {node} is down"),
             Self::Unreadable { error, .. } => format!("node {node} {}", failure(error.kind)),
+            Self::StuckAndRefusing => format!("node {node} does not replicate, and refuses the credentials"),
             Self::Dead { .. } => format!("node {node} is listed as dead"),
             Self::Missing => format!("node {node} is missing"),
             Self::Surplus { is_logged: true, .. } => format!("node {node} was shut down as surplus"),
@@ -168,6 +171,9 @@ impl NodeFault {
                 };
                 format!("Cannot read {node}: {}{others}.", error.message.trim_end_matches('.'))
             }
+            Self::StuckAndRefusing => format!(
+                "{node} responds with 401. The other nodes report that it is behind, and that its log position does not advance."
+            ),
             Self::Dead { reporters } => format!("{} {node} as dead.", with_verb(reporters, "list")),
             Self::Missing => format!("No node lists {node} any more, and the cluster has too few voting members."),
             Self::Surplus { leader, size, .. } => format!(
@@ -219,6 +225,7 @@ impl NodeFault {
         let machine = host(&name);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
+            Self::StuckAndRefusing => repair_replication(&name),
             Self::Missing => format!("{START_ON}{machine}."),
             Self::Surplus { .. } => format!(
                 "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \

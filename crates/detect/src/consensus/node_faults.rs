@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tidegate_event::internal::Replication;
 use tidegate_event::{ClusterState, Member, MemberRole, Name, NodeState, Presence, View, ViewErrorKind};
 
 use super::fault::{FIRST_STATES, NodeFault};
@@ -114,14 +115,17 @@ fn add_unreadable(
     for (node, error) in &responses.failed {
         let dead_for = listing_as_dead(witnesses, node);
         let alive_for = alive.get(*node).cloned().unwrap_or_default();
-        // It accepts the password once it has copied that part of the log.
-        let is_copying = |copier: &&NodeState| state.is_behind(copier) && !alive_for.is_empty();
         if error.kind == ViewErrorKind::Unauthorized
-            && let Some(copier) = state.node(node).filter(is_copying)
+            && !alive_for.is_empty()
+            && let Some(NodeState { replication: Some(replication), role, state, .. }) = state.node(node)
         {
-            if !copier.role.is_some_and(is_member) {
-                faults.extend(copier.state.clone().map(|state| ((*node).clone(), NodeFault::Unsettled { state })));
-            }
+            let fault = match replication {
+                _ if !role.is_some_and(is_member) => state.clone().map(|state| NodeFault::Unsettled { state }),
+                // It accepts the password once it has copied that part of the log.
+                Replication::Copying => None,
+                Replication::Stuck => Some(NodeFault::StuckAndRefusing),
+            };
+            faults.extend(fault.map(|fault| ((*node).clone(), fault)));
             continue;
         }
         // A node that no view lists may be a member under another name.

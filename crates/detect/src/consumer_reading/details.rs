@@ -24,8 +24,10 @@ pub enum Details {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct GroupDetails {
-    /// When the source first saw this process as the leader, in milliseconds.
+    /// When the source saw this process become the leader, in milliseconds; 0 if that was before the source was opened.
     pub leader_since: i64,
+    /// A hash of the leader's name and process ID. It shows a change of the leader while the source was closed.
+    pub leader_process: u64,
     /// Whether the group has read its stream up to the end.
     pub is_live: bool,
     /// Whether it reads `$all`.
@@ -60,7 +62,8 @@ pub struct GroupDetails {
 }
 
 /// The reason why a group can lose its unfinished messages when the server loads it again.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Exposure {
     /// Messages of a group on `$all` wait. Each event that a filter drops moves the checkpoint past them, and no route for a
     /// plain user shows whether there is a filter.
@@ -140,7 +143,8 @@ impl GroupDetails {
 
     /// Returns whether the server has loaded the group again, which empties its buffers.
     pub fn is_reloaded_since(&self, earlier: &Self) -> bool {
-        self.leader_since != earlier.leader_since || self.delivered < earlier.delivered
+        let has_new_term = self.leader_since != 0 && self.leader_since != earlier.leader_since;
+        has_new_term || self.leader_process != earlier.leader_process || self.delivered < earlier.delivered
     }
 
     /// Returns why a reload can skip unfinished messages; `None` if it cannot.

@@ -148,6 +148,8 @@ impl CoverageTracker {
                 match resource.part {
                     _ if sample.value() != 0.0 => {}
                     Some(_) => self.inputs.restore(Input::Endpoint, resource),
+                    // The failure is excused, but the metrics are still missing.
+                    None if sample.labels.value("reason").is_some() => {}
                     None => self.inputs.restore_part(Input::Samples, resource, METRICS_PART),
                 }
             }

@@ -31,6 +31,12 @@ pub const SUBSYSTEM_DOWN_REASON: &str = "kurrentdb.projection_subsystem_down_rea
 pub const METRICS_MISSING: &str = "kurrentdb.metrics_missing";
 /// Why they cannot be read, in the label `reason`.
 pub const METRICS_MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
+/// The reason for a 401 that ends without any action. [`METRICS_MISSING`] is then 0, and has it as the label `reason`.
+pub const COPYING_NODE: &str =
+    "the node is behind, and accepts the password only once it has copied that part of the log";
+/// The reason for a 401 from a node that does not replicate.
+pub const STUCK_NODE: &str =
+    "401 Unauthorized (other nodes accept the `credentials`; this one is behind, and does not replicate)";
 /// 1 for a target of the source `prometheus` that cannot be read, otherwise 0.
 pub const TARGET_FAILING: &str = "tidegate.target_failing";
 /// Why it cannot be read, in the label `reason`.

@@ -13,7 +13,7 @@ use crate::figure::capitalized;
 pub(super) const REPLACED: &str =
     "Replaced by the issue about a later skip. tidegate has not seen these messages return.";
 /// The milliseconds between two details above which the cause mentions the gap. By default, they are 15 s apart.
-const LONG_GAP: i64 = 40_000;
+pub(super) const LONG_GAP: i64 = 40_000;
 const REPLAY_AGAIN: &str = " If someone has replayed parked messages, set `$tb` to 0 in the metadata of the group's parked \
     stream before the next scavenge, and replay again while a consumer runs. That also repeats earlier replays.";
 const UNKNOWN_AMOUNT: &str =

@@ -2,7 +2,7 @@ use tidegate_base::Random;
 
 use super::*;
 use crate::Ledger;
-use crate::test_util::{at, cause, details, node, observe, tick};
+use crate::test_util::{at, cause, details, node, observe, restart, tick};
 
 /// Returns the details of a group on `$all` without a consumer.
 fn waiting(count: u64, checkpoint: u64) -> GroupDetails {
@@ -189,4 +189,34 @@ fn skip_of_a_pinned_group_blames_no_replay() {
     let remedy = &details(&found[0]).remedy;
     assert!(!cause(&found[0]).contains("replay"), "{found:?}");
     assert!(remedy.contains("create a second group") && remedy.contains("If someone has replayed"), "{remedy}");
+}
+
+/// Returns the number of findings, with a restart after each result. The agent is down for `pause` seconds.
+fn with_restarts(pause: u32, results: impl IntoIterator<Item = GroupDetails>) -> usize {
+    let (mut detector, mut findings) = (SubscriptionSkipped::new(), Vec::new());
+    for (scrape, details) in (0..).zip(results) {
+        findings.extend(play(&mut detector, scrape * (1 + i64::from(pause) / 15), [Details::Read(details)]));
+        restart(&mut detector, SubscriptionSkipped::new(), &findings, pause.into());
+    }
+    findings.len()
+}
+
+#[test]
+fn only_a_long_downtime_hides_a_skip() {
+    let (before, after) = (waiting(100, 500), GroupDetails { leader_process: 2, ..waiting(0, 900) });
+    assert_eq!([0, 30, 60].map(|pause| with_restarts(pause, [before, before, after, after])), [1, 1, 0]);
+}
+
+#[test]
+fn reload_of_the_agent_is_no_reload_of_a_busy_group() {
+    for (process, findings) in [(0, 0), (2, 1)] {
+        let full = |scrape: u64| GroupDetails {
+            leader_since: i64::from(scrape < 5),
+            leader_process: if scrape < 5 { 0 } else { process },
+            is_live: false,
+            log_end: Some(9_000 + scrape * 1_000),
+            ..waiting(500, 9_000 + scrape * 1_000)
+        };
+        assert_eq!(with_restarts(0, (0..7).map(full)), findings);
+    }
 }

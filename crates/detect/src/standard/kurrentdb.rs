@@ -11,11 +11,11 @@ use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
 use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{
-    GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, NEW_ADDRESS,
-    PARKED_REASON, QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
+    COPYING_NODE, GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON,
+    NEW_ADDRESS, PARKED_REASON, QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE, STUCK_NODE,
 };
 use crate::list;
-use crate::remedy::{NEW_LICENSE, OUT_OF_MEMORY, Target};
+use crate::remedy::{NEW_LICENSE, OUT_OF_MEMORY, Target, repair_replication};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -89,7 +89,11 @@ impl Threshold {
             .with_subject("state of the measurements")
             .with_command(test_source)
             .with_refinements(Refinements {
-                remedies: &[(SILENT_AGENT[0], start_node_agent), (SILENT_AGENT[1], start_node_agent)],
+                remedies: &[
+                    (SILENT_AGENT[0], start_node_agent),
+                    (SILENT_AGENT[1], start_node_agent),
+                    (STUCK_NODE, |target| repair_replication(&target.node())),
+                ],
                 ..Refinements::default()
             })
     }
@@ -263,6 +267,7 @@ impl Wording for NotMeasured {
             (true, _) if figures.value == 0.0 => "The node agent sends all its data again.".to_owned(),
             (true, Some(reason)) => format!("{}.", capitalized(&clause(reason))),
             (true, None) => "No current data arrives from the node agent.".to_owned(),
+            (false, Some(COPYING_NODE)) => format!("Its metrics cannot be read yet: {COPYING_NODE}."),
             (false, _) if figures.value == 0.0 => "Its metrics can be read again.".to_owned(),
             (false, Some(reason)) => format!("Its metrics cannot be read: {}.", clause(reason)),
             (false, None) => "Its metrics cannot be read.".to_owned(),

@@ -49,6 +49,18 @@ pub struct NodeState {
     /// Whether it has just led a minority of followers. It has failed since, or may be about to step down.
     #[doc(hidden)]
     pub had_follower: bool,
+    /// Whether it copies the part of the log that it lacks.
+    #[doc(hidden)]
+    pub replication: Option<Replication>,
+}
+
+/// The progress of a running node that lacks a part of the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Replication {
+    /// It is far behind, and its position advances or was only just found to be behind.
+    Copying,
+    /// Its position does not advance.
+    Stuck,
 }
 
 /// Whether a node runs.

@@ -28,15 +28,6 @@ const INTERVAL: u64 = 53;
 /// The seconds without a router in a restart.
 const DOWNTIME: u64 = 4;
 
-/// The scenarios, and the opens or closes in them that frequent reloads or restarts prevent. A fix must delete its line.
-const KNOWN_FAULTS: &[(&str, &str)] = &[
-    ("log-truncation", "close of log-truncation"),
-    ("node-fatal", "close of node-fatal"),
-    ("projection-state-size", "close of projection-state-size"),
-    ("storage-errors", "close of storage-errors"),
-    ("subscription-skipped", "open of subscription-skipped"),
-];
-
 /// The signals of a scenario, by the second in which a router receives them.
 type Recording = BTreeMap<u64, Vec<Signal>>;
 
@@ -52,7 +43,6 @@ enum Interruption {
 #[tokio::test(start_paused = true)]
 #[ignore = "a long simulation: run it with --ignored"]
 async fn reloads_move_no_open_or_close_and_restarts_only_pause_the_timers() {
-    let mut fixed: BTreeSet<_> = KNOWN_FAULTS.iter().copied().collect();
     let mut moved = Vec::new();
     // The digest has no detector, and only repeats the issues of other scenarios.
     for scenario in Scenario::all().filter(|scenario| scenario.name() != "issue-digest") {
@@ -63,16 +53,13 @@ async fn reloads_move_no_open_or_close_and_restarts_only_pause_the_timers() {
             let changes = play(&recording, Some(interruption)).await;
             for key @ (change, _) in expected.keys().chain(changes.keys()).collect::<BTreeSet<_>>() {
                 let [before, after] = [&expected, &changes].map(|all| all.get(key).cloned().unwrap_or_default());
-                match KNOWN_FAULTS.iter().find(|fault| **fault == (scenario.name(), change)) {
-                    _ if is_on_time(&before, &after, interruption) => {}
-                    Some(fault) if after.is_empty() => _ = fixed.remove(fault),
-                    _ => moved.push(format!("{scenario:?}, {interruption:?}: {change} at {after:?} s, not {before:?}")),
+                if !is_on_time(&before, &after, interruption) {
+                    moved.push(format!("{scenario:?}, {interruption:?}: {change} at {after:?} s, not {before:?}"));
                 }
             }
         }
     }
     assert!(moved.is_empty(), "{moved:#?}");
-    assert!(fixed.is_empty(), "these faults are fixed, so delete them: {fixed:?}");
 }
 
 fn is_on_time(expected: &[u64], found: &[u64], interruption: Interruption) -> bool {

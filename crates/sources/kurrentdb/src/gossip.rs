@@ -18,6 +18,7 @@
 mod comparison;
 mod entries;
 mod identity;
+mod laggards;
 mod losses;
 mod majority;
 mod members;

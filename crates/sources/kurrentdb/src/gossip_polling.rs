@@ -138,7 +138,7 @@ impl GossipPoller {
         signals.extend(self.recent_starts(&round));
         signals.extend(self.missing_certificates(&nodes, &round.views));
         let state = Arc::new(round.state);
-        self.publish(&state, &nodes, at);
+        self.publish(&state, round.leader_age, &nodes, at);
         signals.extend(state.into_signals(round.views));
         signals.extend(chains.into_iter().flat_map(|(node, chain)| self.certificate_expiry(node, chain.expiry, at)));
         signals.extend(advice);
@@ -155,7 +155,7 @@ impl GossipPoller {
         nodes.iter().filter(is_outdated).map(|node| node.name.clone()).collect()
     }
 
-    fn publish(&self, state: &Arc<ClusterState>, nodes: &[Node], at: DateTime<Utc>) {
+    fn publish(&self, state: &Arc<ClusterState>, leader_age: Duration, nodes: &[Node], at: DateTime<Utc>) {
         let mut latest = self.latest.lock();
         latest.earlier_end = latest.state.leader().and_then(|leader| leader.written);
         latest.own_calls.retain(|name, _| nodes.iter().any(|node| node.name == *name));
@@ -163,7 +163,7 @@ impl GossipPoller {
         if latest.state.nodes.iter().any(|node| is_up(node) && !state.node(&node.name).is_some_and(is_up)) {
             latest.last_start = Some(at);
         }
-        (latest.at, latest.state) = (at, Arc::clone(state));
+        (latest.at, latest.state, latest.leader_age) = (at, Arc::clone(state), leader_age);
         latest.untrusted = self.poller.untrusted(nodes);
         latest.calls.overloaded.retain(|name| nodes.iter().any(|node| node.name == *name));
     }

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::Replication;
 use tidegate_event::{ClusterState, Name, NodeState};
 
 use crate::list::Key;
@@ -21,6 +23,8 @@ pub(crate) struct Results {
     /// The time of the last round, and the state after it.
     pub(crate) at: DateTime<Utc>,
     pub(crate) state: Arc<ClusterState>,
+    /// The time for which the leader has had its role at least, by the clock of the nodes.
+    pub(crate) leader_age: Duration,
     /// The discovered addresses that must not receive credentials.
     pub(crate) untrusted: Vec<Name>,
     /// The nodes that have answered their last request for metrics with success.
@@ -47,10 +51,10 @@ pub(crate) struct Calls {
 }
 
 impl Results {
-    /// Returns whether a node that refuses the credentials may not have copied them yet, as the others accept them.
-    pub(crate) fn may_lack_password(&self, name: &Name) -> bool {
-        self.state.node(name).is_some_and(|node| self.state.is_behind(node))
-            && self.accepting.iter().any(|other| other != name && self.state.node(other).is_some())
+    /// Returns the replication of a node that refuses the credentials, if it is behind and the others accept them.
+    pub(crate) fn lacks_password(&self, name: &Name) -> Option<Replication> {
+        let is_accepted = self.accepting.iter().any(|other| other != name && self.state.node(other).is_some());
+        if is_accepted { self.state.node(name)?.replication } else { None }
     }
 }
 
@@ -72,6 +76,11 @@ impl Latest {
 
     pub(crate) fn is_leader(&self, name: &Name) -> bool {
         self.lock().state.leader().is_some_and(|leader| leader.name == *name)
+    }
+
+    /// Returns the time for which a node has been the leader at least.
+    pub(crate) fn leader_age(&self, name: &Name) -> Duration {
+        if self.is_leader(name) { self.lock().leader_age } else { Duration::ZERO }
     }
 
     pub(crate) fn set_calls(&self, name: &Name, is_overloaded: bool, has_appended: bool) {
@@ -97,17 +106,19 @@ mod tests {
 
     #[test]
     fn only_a_node_that_is_behind_may_lack_the_password() {
-        for (written, accepting, expected) in [(5, "a", true), (9, "a", false), (5, "b", false), (5, "removed", false)]
+        let copying = Some(Replication::Copying);
+        for (replication, accepting, expected) in
+            [(copying, "a", copying), (None, "a", None), (copying, "b", None), (copying, "removed", None)]
         {
             let mut state = ClusterState::default();
-            for (name, written) in [("a", 9), ("b", written)] {
+            for (name, replication) in [("a", None), ("b", replication)] {
                 let mut node = NodeState::new(name.into());
-                (node.presence, node.written) = (tidegate_event::Presence::Up, Some(written));
+                node.replication = replication;
                 state.nodes.push(node);
             }
             let results =
                 Results { state: Arc::new(state), accepting: [accepting.into()].into(), ..Results::default() };
-            assert_eq!(results.may_lack_password(&"b".into()), expected, "{written} {accepting}");
+            assert_eq!(results.lacks_password(&"b".into()), expected, "{replication:?} {accepting}");
         }
     }
 }

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{FAILED_CALLS_REASON, Heap, METRICS_MISSING, METRICS_MISSING_REASON, ServerFigures};
-use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
+use tidegate_detect::internal::{
+    COPYING_NODE, FAILED_CALLS_REASON, Heap, METRICS_MISSING, METRICS_MISSING_REASON, STUCK_NODE, ServerFigures,
+};
+use tidegate_event::internal::{Audience, METRICS_PART, Need, Replication, Request};
 use tidegate_event::{Name, Presence, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
 use tidegate_source::MetricDemand;
@@ -44,7 +46,7 @@ pub(crate) const METRICS: Endpoint = Endpoint {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MetricsFailure {
     /// A 401 that ends without any action.
-    #[error("the node is behind, and accepts the password only once it has copied that part of the log")]
+    #[error("{COPYING_NODE}")]
     Copying,
     /// This machine lacks descriptors or memory.
     #[error("{0}")]
@@ -99,6 +101,7 @@ impl MetricsSettings {
 }
 
 /// Polls the metrics of one node. It moves into the task that waits for the next request and returns with the signals.
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct MetricsPoller {
     node: Node,
     resource: Resource,
@@ -131,6 +134,8 @@ pub(crate) struct MetricsPoller {
     series: SeriesTracker,
     /// Whether a request has failed, or the node had another role, since it last was the leader.
     has_paused: bool,
+    /// Whether any response was read since the source was opened.
+    has_scraped: bool,
     /// The missing figures that were already reported as gaps.
     reported_missing: Vec<Figure>,
     has_warned: bool,
@@ -177,7 +182,8 @@ impl MetricsPoller {
             pauses: Pauses::default(),
             secondary_index: SecondaryIndex::default(),
             series: SeriesTracker::default(),
-            has_paused: true,
+            has_paused: false,
+            has_scraped: false,
             node,
             client,
             latest,
@@ -254,13 +260,17 @@ impl MetricsPoller {
 
     fn fail(&mut self, failure: &MetricsFailure, at: DateTime<Utc>) -> Vec<Signal> {
         let reason = failure.to_string();
-        let signals = vec![self.gap(&reason)];
+        let mut signals = vec![self.gap(&reason)];
         self.maintenance = Maintenance::default();
         let has_gossip = self.latest.read(&self.node.name, |node| Some(node.presence == Presence::Up));
         let round = self.latest.lock().at;
         // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
         let is_up = |first| has_gossip.is_none_or(|has_responded| has_responded && round > first);
-        if matches!(failure, MetricsFailure::Copying) || (!self.has_responded && !self.failed_at.is_some_and(is_up)) {
+        let is_excused = matches!(failure, MetricsFailure::Copying);
+        if is_excused {
+            signals.extend(self.excuse(at));
+        }
+        if is_excused || (!self.has_responded && !self.failed_at.is_some_and(is_up)) {
             self.reporter = Reporter::default();
             return signals;
         }
@@ -282,8 +292,16 @@ impl MetricsPoller {
         self.latest.heap_limits.record(&self.node.name, heap_limit, at);
         let scrape = scrape?;
         self.warn_of_skipped(&scrape);
+        let is_first = !std::mem::replace(&mut self.has_scraped, true);
         if self.is_leader(&scrape) {
-            self.leader.get_or_insert_with(|| Box::new((Projections::new(), Subscriptions::new(), Connectors::new())));
+            self.leader.get_or_insert_with(|| {
+                let subscriptions = if is_first {
+                    Subscriptions::of_existing_leader(self.latest.leader_age(&self.node.name), at)
+                } else {
+                    Subscriptions::of_new_leader(at)
+                };
+                Box::new((Projections::new(), subscriptions, Connectors::new()))
+            });
         } else {
             self.leader = None;
         }
@@ -404,8 +422,13 @@ impl MetricsPoller {
             return Ok(response);
         }
         latest.accepting.remove(&self.node.name);
-        if response.status == http::StatusCode::UNAUTHORIZED && latest.may_lack_password(&self.node.name) {
-            return Err(MetricsFailure::Copying);
+        if response.status == http::StatusCode::UNAUTHORIZED
+            && let Some(replication) = latest.lacks_password(&self.node.name)
+        {
+            return Err(match replication {
+                Replication::Copying => MetricsFailure::Copying,
+                Replication::Stuck => MetricsFailure::other(STUCK_NODE),
+            });
         }
         let authenticated = self.client.can_authenticate(&self.node);
         Err(MetricsFailure::Other(self.client.describe_failure(&self.node, &self.endpoint, &response, authenticated)))
@@ -448,6 +471,16 @@ impl MetricsPoller {
             Some(sample(METRICS_MISSING_REASON, 1.0)?.with_labels(labels))
         });
         reason.into_iter().chain(sample(METRICS_MISSING, value)).map(Signal::from)
+    }
+
+    /// Returns the samples that end the wait for `not-measured`, and close that issue, while the node copies the log.
+    fn excuse(&self, at: DateTime<Utc>) -> impl Iterator<Item = Signal> {
+        let origin = Origin { resource: &self.resource, at };
+        [(METRICS_MISSING_REASON, 1.0), (METRICS_MISSING, 0.0)].into_iter().filter_map(move |(name, value)| {
+            let mut sample = origin.gauge(name, &[("reason", COPYING_NODE)], value)?;
+            sample.audience = Audience::Detectors;
+            Some(sample.into())
+        })
     }
 
     /// Returns a gap of the part `metrics`, since the node's gossip and log may still be available.

@@ -23,6 +23,7 @@ use crate::list::{Key, Names, Origin, join_names};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
 use crate::projections::links::{Linking, Links, projection_of};
+use crate::saved_hash::SavedHash;
 use crate::supplies::{self, Supplies};
 use crate::texts;
 
@@ -73,8 +74,11 @@ pub(crate) struct Subscriptions {
     /// The most checkpoints and parked messages that the subscriptions have written between the last two scrapes.
     pub(crate) own_events: f64,
     measured_at: DateTime<Utc>,
-    /// The first scrape in which this process was the leader, in milliseconds, and its last uptime.
-    process: Option<(i64, f64)>,
+    /// The values of [`GroupDetails::leader_since`] and [`GroupDetails::leader_process`].
+    leader_since: i64,
+    leader_process: u64,
+    /// The last uptime of the leader.
+    uptime: f64,
 }
 
 /// The values that show whether a subscription may have an issue.
@@ -89,16 +93,24 @@ struct Subscription {
 }
 
 impl Subscriptions {
-    pub(crate) fn new() -> Self {
+    /// Creates the subscriptions of a node that was not the leader in its last scrape.
+    pub(crate) fn of_new_leader(at: DateTime<Utc>) -> Self {
+        Self { leader_since: at.timestamp_millis(), ..Self::of_existing_leader(Duration::ZERO, at) }
+    }
+
+    /// Creates the subscriptions of a node that is the leader in its first scrape, and has been for at least `age`.
+    pub(crate) fn of_existing_leader(age: Duration, at: DateTime<Utc>) -> Self {
         Self {
             consumers: Consumers::new(&NAMES, "the cluster has no persistent subscriptions"),
             last: BTreeMap::new(),
             unread: BTreeSet::new(),
-            loaded_at: None,
+            loaded_at: (age.as_secs_f64() < LOADING).then_some(at),
             has_new_events: false,
             own_events: 0.0,
             measured_at: DateTime::UNIX_EPOCH,
-            process: None,
+            leader_since: 0,
+            leader_process: 0,
+            uptime: 0.0,
         }
     }
 
@@ -120,6 +132,7 @@ impl Subscriptions {
         pace: f64,
     ) {
         let is_due = self.consumers.observe(samples);
+        self.follow_process(samples, node, origin.at);
         self.measure(samples, &latest.lock().watched_groups, origin.at, pace);
         let has_problem = self.existing().any(|(_, one)| one.has_problem());
         if is_due || has_problem || !self.unread.is_empty() {
@@ -147,11 +160,16 @@ impl Subscriptions {
     async fn read_details(&mut self, client: &NodeClient, node: &Node, log_end: Option<u64>) {
         let existing = self.last.iter_mut().filter(|(key, _)| !self.consumers.is_deleted(key));
         let mut due = schedule::select(existing.map(|(key, one)| (key, &mut one.schedule)));
-        let (start, since) = (Instant::now(), self.process.map_or(0, |(since, _)| since));
+        let (start, leader_since, leader_process) = (Instant::now(), self.leader_since, self.leader_process);
         for batch in due.chunks_mut(DETAILS_PER_BATCH) {
-            let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node, since))).await;
+            let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node))).await;
             for ((_, schedule), response) in batch.iter_mut().zip(responses) {
-                schedule.record(response.map(|details| GroupDetails { log_end, ..details }));
+                schedule.record(response.map(|details| GroupDetails {
+                    leader_since,
+                    leader_process,
+                    log_end,
+                    ..details
+                }));
             }
             if start.elapsed() > DETAILS_TIME {
                 break;
@@ -252,7 +270,6 @@ impl Subscriptions {
                 readings.entry(key).or_default().add(sample);
             }
         }
-        self.follow_process(samples, at);
         self.has_new_events = false;
         self.own_events = 0.0;
         let seconds = (at - std::mem::replace(&mut self.measured_at, at)).as_seconds_f64().abs() * pace;
@@ -280,11 +297,14 @@ impl Subscriptions {
     }
 
     /// Forgets the groups if the node has restarted between two scrapes, and is the leader again.
-    fn follow_process(&mut self, samples: &[Sample], at: DateTime<Utc>) {
-        let uptime = samples.iter().find(|sample| *sample.name == *UPTIME).map(Sample::value);
-        let (since, last) = self.process.get_or_insert((at.timestamp_millis(), 0.0));
-        if uptime.is_some_and(|uptime| uptime < std::mem::replace(last, uptime)) {
-            *since = at.timestamp_millis();
+    fn follow_process(&mut self, samples: &[Sample], node: &Node, at: DateTime<Utc>) {
+        let uptime = samples.iter().find(|sample| *sample.name == *UPTIME);
+        let pid = uptime.and_then(|uptime| uptime.labels.value("pid"));
+        if pid.is_some() || self.leader_process == 0 {
+            self.leader_process = SavedHash::new().text(&node.name).text(pid.map_or("", |pid| pid)).finish();
+        }
+        if uptime.map(Sample::value).is_some_and(|uptime| uptime < std::mem::replace(&mut self.uptime, uptime)) {
+            self.leader_since = at.timestamp_millis();
             self.last.clear();
             self.start_loading(at);
         }
@@ -348,4 +368,16 @@ fn read(list: &Value) -> Option<BTreeMap<Key, &Value>> {
 fn is_unread(subscription: &Value) -> bool {
     let is_reading = subscription["status"].as_str().is_some_and(|status| status.contains("OutstandingPageRequest"));
     is_reading && subscription["lastKnownEventPosition"].is_null() && subscription["eventStreamId"] != "$all"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recent_leader_may_still_be_loading_its_groups() {
+        let is_loading =
+            |age| Subscriptions::of_existing_leader(Duration::from_secs(age), DateTime::UNIX_EPOCH).loaded_at.is_some();
+        assert_eq!([0, 59, 60].map(is_loading), [true, true, false]);
+    }
 }

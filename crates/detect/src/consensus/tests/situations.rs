@@ -296,18 +296,26 @@ fn a_returning_node_is_stuck_only_when_a_new_one_would_be() {
 }
 
 #[test]
-fn a_node_that_copies_the_log_may_lack_the_password() {
-    for (written, state, has_issue) in [
-        (0, "c CatchingUp", false),
-        (0, "c Follower", false),
-        (1000 << 20, "c Follower", true),
-        (1000 << 20, "c ReadOnlyReplica", true),
+fn only_a_node_that_copies_the_log_may_lack_the_password() {
+    use tidegate_event::internal::Replication::{Copying, Stuck};
+    let (refusal, stuck) = (ViewErrorKind::Unauthorized, "node c does not replicate, and refuses the credentials");
+    for (replication, member, kind, expected) in [
+        (Some(Copying), "c CatchingUp", refusal, None),
+        (Some(Copying), "c Follower", refusal, None),
+        (Some(Copying), "c PreReplica", refusal, Some("node c is stuck in state PreReplica")),
+        (Some(Copying), "c Follower", ViewErrorKind::Malformed, Some("node c returns an invalid response")),
+        (Some(Stuck), "c CatchingUp", refusal, Some(stuck)),
+        (Some(Stuck), "c Follower", refusal, Some(stuck)),
+        (None, "c Follower", refusal, Some("node c requires valid credentials")),
+        (None, "c ReadOnlyReplica", refusal, Some("node c requires valid credentials")),
     ] {
-        let mut nodes = agree(&["a Leader", "b Follower", state]);
-        for member in nodes.iter_mut().flat_map(|node| &mut node.view).flat_map(|view| &mut view.members) {
-            member.written = Some(if *member.node == *"c" { written } else { 1 << 30 });
-        }
-        nodes[2] = failure("c", ViewErrorKind::Unauthorized, "401");
-        assert_eq!(!issues(Some(3), &nodes).is_empty(), has_issue, "{state} at {written}");
+        let mut nodes = agree(&["a Leader", "b Follower", member]);
+        nodes[2] = failure("c", kind, "refused");
+        let views = ClusterViews { resource: cluster(), at: at(0), expected: Some(3), nodes };
+        let mut state = derive_state(&views);
+        state.nodes[2].replication = replication;
+        let check = ConsensusCheck::with_state(&views, &state);
+        let headline = check.first_fault().map(|(node, fault)| fault.headline(node));
+        assert_eq!((headline.as_deref(), check.is_bad()), (expected, expected.is_some()), "{member} {replication:?}");
     }
 }

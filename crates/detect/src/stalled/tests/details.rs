@@ -11,6 +11,7 @@ type Script = fn(u64) -> GroupDetails;
 
 const LIVE: GroupDetails = GroupDetails {
     leader_since: 0,
+    leader_process: 0,
     is_live: true,
     is_of_all: false,
     starts_at_end: false,

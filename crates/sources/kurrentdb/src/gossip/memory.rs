@@ -10,9 +10,11 @@ use tidegate_detect::internal::ClusterHistory;
 use tidegate_event::{Cursor, Name};
 
 use super::GossipSettings;
+use super::laggards::SavedLaggards;
 use super::losses::Losses;
 use super::majority::Majority;
 use super::members::{Members, Standby};
+use super::positions::Waits;
 use super::size::SizeMemory;
 use super::starts::Starts;
 use super::terms::Terms;
@@ -32,6 +34,8 @@ pub(super) struct Memory {
     pub(super) moved: Option<Move>,
     pub(super) majority: Majority,
     pub(super) terms: Terms,
+    pub(super) laggards: SavedLaggards,
+    pub(super) waits: Waits,
     pub(super) losses: Losses,
     pub(super) members: Members,
     pub(super) size: SizeMemory,
@@ -49,6 +53,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) moved: Option<&'a Move>,
     pub(super) majority: &'a Majority,
     pub(super) terms: &'a Terms,
+    pub(super) laggards: &'a SavedLaggards,
+    pub(super) waits: Waits,
     pub(super) losses: &'a Losses,
     pub(super) members: &'a Members,
     pub(super) size: &'a SizeMemory,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 use tidegate_event::{Commits, Name};
 
 use super::response::{Epoch, GossipMember};
@@ -38,6 +39,17 @@ pub(crate) struct Positions {
     /// Whether it stays the leader without showing a majority. It may then commit without the nodes that do not follow it.
     pub(crate) leader_is_lone: bool,
     leader: Option<Leader>,
+    /// The waits from before the source was opened, until a round has entries.
+    restored: Option<Waits>,
+}
+
+/// The waits that continue after a reload or a restart. It is empty for a healthy, idle cluster.
+#[derive(Debug, Clone, Default, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Waits {
+    writers: BTreeMap<Name, (u64, Option<Moment>)>,
+    starting: BTreeMap<Name, (u64, DateTime<Utc>)>,
+    leader: Option<Leader>,
 }
 
 /// The result of a round.
@@ -54,7 +66,7 @@ pub(crate) struct Progress {
     pub(crate) has_open_write: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Hash, Serialize, Deserialize)]
 struct Leader {
     name: Name,
     epoch: Option<Epoch>,
@@ -72,7 +84,7 @@ struct Leader {
 }
 
 /// The time of a round, and that of an entry in it.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Hash, Serialize, Deserialize)]
 struct Moment {
     at: DateTime<Utc>,
     stamp: Option<DateTime<Utc>>,
@@ -98,7 +110,35 @@ impl Positions {
             leader_has_appended: false,
             leader_is_lone: false,
             leader: None,
+            restored: None,
         }
+    }
+
+    pub(super) fn with_waits(self, waits: Waits) -> Self {
+        Self { restored: Some(waits), ..self }
+    }
+
+    pub(super) fn waits(&self) -> Waits {
+        self.restored.clone().unwrap_or_else(|| {
+            let mut writers = self.writers.clone();
+            writers.retain(|_, (_, since)| since.is_some());
+            let leader =
+                self.leader.clone().filter(|leader| leader.open_write.is_some() || leader.uncommitted.is_some());
+            // The time of the last round would cause a write in each one.
+            let leader = leader.map(|leader| Leader { at: DateTime::UNIX_EPOCH, committed_after: None, ..leader });
+            Waits { writers, starting: self.starting.clone(), leader }
+        })
+    }
+
+    /// Continues the restored waits whose positions have not moved since.
+    fn resume(&mut self, entries: &Entries) {
+        let Some(Waits { mut writers, starting, leader }) = self.restored.take() else { return };
+        writers.retain(|name, (flushed, _)| entries.get(name).is_some_and(|entry| entry.flushed == Some(*flushed)));
+        let is_same = |leader: &Leader| {
+            let entry = entries.get(&leader.name);
+            entry.is_some_and(|entry| entry.epoch == leader.epoch && entry.indexed == Some(leader.indexed))
+        };
+        (self.writers, self.starting, self.leader) = (writers, starting, leader.filter(is_same));
     }
 
     /// Evaluates a round. `leader`: the leader of the cluster, if it has exactly one. `voters`: the size of the cluster.
@@ -111,6 +151,9 @@ impl Positions {
         at: DateTime<Utc>,
     ) -> Progress {
         let mut progress = Progress::default();
+        if !entries.is_empty() {
+            self.resume(entries);
+        }
         self.writers.retain(|name, _| entries.is_empty() || entries.contains_key(name));
         self.starting.retain(|name, _| entries.is_empty() || entries.get(name).is_some_and(is_starting));
         for (name, member) in entries.iter().filter(|(_, member)| member.alive) {

@@ -2,6 +2,7 @@
 //! ignores unused fields and accepts any state.
 
 use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tidegate_event::{MemberRole, Name};
 
@@ -54,7 +55,7 @@ pub(crate) struct GossipMember {
 }
 
 /// The last epoch (the term of a leader) that a member has recorded. Number and position are -1 if there is none.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Epoch {
     pub(crate) number: i64,
     pub(crate) id: String,

@@ -3,6 +3,7 @@
 //! The gossip may not show that majority: replication has its own port, and a node with `ClusterSize=1` needs no follower.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::safeguard::leader_without_follower;
@@ -23,6 +24,9 @@ struct Term {
     process: Option<Name>,
     epoch: Option<Name>,
     leads: Age,
+    /// The first round of the term, in milliseconds. The cursor of an earlier release lacks it.
+    #[serde(default)]
+    began_at: Option<i64>,
     /// `None` while it lists a majority as its followers.
     lacks_majority: Option<Age>,
     /// `None` if it has a majority, or has stayed the leader without any follower.
@@ -87,6 +91,12 @@ impl Terms {
         state.leader().is_some_and(|leader| state.lone_leader.is_some() || lasting.contains(leader))
     }
 
+    /// Returns the time since the first round in the term of the leader; zero without a leader.
+    pub(super) fn leader_age(&self, state: &ClusterState, now: i64) -> Duration {
+        let began_at = state.leader().and_then(|leader| self.members.get(&leader.member)?.began_at);
+        Duration::from_millis(began_at.and_then(|at| u64::try_from(now - at).ok()).unwrap_or_default())
+    }
+
     /// Returns the nodes that lead in this round, and whose term is selected.
     fn leading(&self, state: &ClusterState, is_selected: impl Fn(&Term) -> bool) -> Vec<NodeState> {
         let leads = |node: &&NodeState| {
@@ -114,6 +124,7 @@ impl Term {
             minority,
             process: node.instance.clone(),
             epoch: node.epoch.clone(),
+            began_at: last.as_ref().and_then(|term| term.began_at).or(Some(now)),
             leads: Age::after(last.as_ref().map(|term| term.leads), now),
             lacks_majority: lacks_majority.then(|| Age::after(last.and_then(|term| term.lacks_majority), now)),
         }

@@ -13,6 +13,7 @@ pub(super) use self::screening::Move;
 use self::screening::Screening;
 use super::comparison::Comparison;
 use super::entries::Entries;
+use super::laggards::Laggards;
 use super::losses::{Evidence, Losses};
 use super::majority::Majority;
 use super::members::{KnownMember, Members, Turnover};
@@ -42,6 +43,7 @@ pub(crate) struct ClusterTracker {
     positions: Positions,
     majority: Majority,
     terms: Terms,
+    laggards: Laggards,
     losses: Losses,
     pub(super) screening: Screening,
     /// The addresses that were added to the configuration, and have not led to the cluster yet.
@@ -84,6 +86,8 @@ pub(crate) struct Round {
     pub(crate) ended: Vec<(Name, String)>,
     /// The dead replicas that were never polled. Nothing shows whether they were removed.
     pub(crate) dead_replicas: Vec<Name>,
+    /// The time for which the leader has had its role at least, by the clock of the nodes.
+    pub(crate) leader_age: Duration,
 }
 
 impl ClusterTracker {
@@ -95,9 +99,10 @@ impl ClusterTracker {
             size: SizeTracker::new(memory.size, settings.expected_voters.map(|voters| voters as usize)),
             history: memory.history,
             starts: memory.starts,
-            positions: Positions::new(settings.intervals.pace),
+            positions: Positions::new(settings.intervals.pace).with_waits(memory.waits),
             majority: memory.majority,
             terms: memory.terms,
+            laggards: Laggards::new(memory.laggards),
             screening: Screening::default(),
             added: memory.added.unwrap_or_default(),
             strangers: memory.strangers,
@@ -125,6 +130,8 @@ impl ClusterTracker {
             moved: self.moved.as_ref(),
             majority: &self.majority,
             terms: &self.terms,
+            laggards: &self.laggards.saved,
+            waits: self.positions.waits(),
             losses: &self.losses,
             members,
             size: &self.size.saved,
@@ -169,7 +176,8 @@ impl ClusterTracker {
         state.removed = removed;
         state.setup = self.setup(seen.steady);
         #[expect(clippy::cast_possible_truncation, reason = "the cast saturates")]
-        self.terms.observe(&mut state, (self.seconds(seen) * 1_000.0) as i64);
+        let node_time = (self.seconds(seen) * 1_000.0) as i64;
+        self.terms.observe(&mut state, node_time);
         state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
         let entries = entries::collect(&comparison, &responses);
         let has_lasting_leader = self.terms.has_lasting_leader(&state);
@@ -184,6 +192,7 @@ impl ClusterTracker {
             &mut state,
         );
         let progress = self.add_positions(&entries, seen, &mut state);
+        self.laggards.observe(&mut state, node_time);
         let window = to_ms(self.start_window());
         let now = seen.steady.timestamp_millis();
         let starts = if has_responses {
@@ -198,7 +207,8 @@ impl ClusterTracker {
             self.members.end_outdated(&self.settings, &mut turnover);
         }
         let outcome = self.outcome(&state, &check, progress);
-        Round { state, views, outcome, responses, starts, ended: turnover.ended, dead_replicas }
+        let leader_age = self.terms.leader_age(&state, node_time);
+        Round { state, views, outcome, responses, starts, ended: turnover.ended, dead_replicas, leader_age }
     }
 
     /// Returns how long a start counts, in real time.

@@ -53,8 +53,7 @@ impl Exposed {
     /// Reads these groups. One that cannot be read stays exposed if it was.
     async fn read(&mut self, keys: BTreeSet<Key>, client: &NodeClient, leader: &Node) {
         let count = keys.len();
-        let read =
-            |key: Key| async move { details::request(&key, client, leader, 0).await.map(|details| (key, details)) };
+        let read = |key: Key| async move { details::request(&key, client, leader).await.map(|details| (key, details)) };
         let responses = stream::iter(keys).map(read).buffered(DETAILS_PER_BATCH).take_until(sleep(READ_TIME));
         let groups: Vec<_> = responses.filter_map(std::future::ready).collect().await;
         if groups.len() < count {

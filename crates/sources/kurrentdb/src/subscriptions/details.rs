@@ -13,17 +13,18 @@ use crate::node_client::{Endpoint, NodeClient};
 pub(super) const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Returns the details of a group; `None` if they cannot be read.
-pub(crate) async fn request(key: &Key, client: &NodeClient, node: &Node, leader_since: i64) -> Option<GroupDetails> {
+pub(crate) async fn request(key: &Key, client: &NodeClient, node: &Node) -> Option<GroupDetails> {
     let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, SEGMENT));
     let path = format!("{}/{stream}/{group}/info", SUBSCRIPTIONS.path);
-    read(&client.get_json(node, &Endpoint { path: &path, ..SUBSCRIPTIONS }).await.ok()?, leader_since)
+    read(&client.get_json(node, &Endpoint { path: &path, ..SUBSCRIPTIONS }).await.ok()?)
 }
 
-fn read(details: &Value, leader_since: i64) -> Option<GroupDetails> {
+fn read(details: &Value) -> Option<GroupDetails> {
     let count = |value: &Value| Some(value.as_i64()?.try_into().unwrap_or_default());
     let (config, checkpoint) = (&details["config"], &details["lastCheckpointedEventPosition"]);
     Some(GroupDetails {
-        leader_since,
+        leader_since: 0,
+        leader_process: 0,
         is_live: details["status"].as_str()? == "Live",
         is_of_all: details["eventStreamId"] == "$all",
         // On `$all`, `startFrom` is always 0.

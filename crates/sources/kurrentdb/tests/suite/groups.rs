@@ -68,3 +68,13 @@ async fn failing_groups_share_the_limit_and_all_open() {
     scene.run(11, throwing).await;
     assert_eq!((requests(&scene) - before, scene.texts().len()), (11 * 4 * 16, 100));
 }
+
+#[tokio::test(start_paused = true)]
+async fn reloads_of_the_agent_do_not_hide_a_hanging_consumer() {
+    let (mut scene, groups) = start(1, |_| Some(5)).await;
+    for _ in 0..14 {
+        scene.run(1, |_| metrics(&groups, 3, 999, 10)).await;
+        scene.reload_agent().await;
+    }
+    assert_eq!(scene.open_kinds(), ["subscription-stalled"]);
+}

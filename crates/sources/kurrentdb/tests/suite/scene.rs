@@ -47,6 +47,15 @@ impl Scene {
         }
     }
 
+    /// Like [`restart_agent`](Self::restart_agent), but the detectors keep their progress.
+    pub(super) async fn reload_agent(&mut self) {
+        let saved: Vec<_> = self.detectors.iter().map(Detector::save_progress).collect();
+        self.restart_agent().await;
+        for (detector, saved) in self.detectors.iter_mut().zip(saved) {
+            detector.restore_progress(&saved.unwrap_or_default(), seconds(0));
+        }
+    }
+
     pub(super) fn set_lists(&self, projections: &str, subscriptions: &str) {
         self.pages.set("/projections/any", json(format!(r#"{{"projections":[{projections}]}}"#).into()));
         self.pages.set("/subscriptions", json(format!("[{subscriptions}]").into()));

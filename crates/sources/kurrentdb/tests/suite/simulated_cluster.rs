@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidegate_base::{Random, Secret};
 use tidegate_detect::{ClusterConsensus, Condition, Detector, Threshold};
-use tidegate_event::{Event, Signal};
+use tidegate_event::{Cursor, Event, Signal};
 use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_testkit::kurrentdb::{Cluster, Nodes};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -15,6 +15,8 @@ use super::{Intakes, seconds};
 struct Scene {
     cluster: Cluster,
     nodes: Nodes,
+    source: KurrentDb,
+    cursor: Option<Cursor>,
     intakes: Intakes,
     detector: Box<dyn Detector>,
     samples: usize,
@@ -42,9 +44,10 @@ impl Scene {
             .with_physical_cores(4)
             .with_physical_memory(64 << 30)
             .with_clock(cluster.clock());
-        let intakes = Intakes::open(builder).await;
+        let source = builder.build().expect("valid settings");
+        let intakes = Intakes::open_from(&source, None).await;
         let detector = Box::new(detector);
-        Self { cluster, nodes, intakes, detector, samples: 0, gaps: Vec::new(), is_open: false }
+        Self { cluster, nodes, source, cursor: None, intakes, detector, samples: 0, gaps: Vec::new(), is_open: false }
     }
 
     /// Runs for so many seconds. Returns the findings: `open: summary | cause`, `still: …` for an update, or `closed`.
@@ -52,6 +55,7 @@ impl Scene {
         let end = Instant::now() + seconds(duration);
         let mut found = Vec::new();
         while let Ok(intake) = timeout_at(end, self.intakes.next()).await {
+            self.cursor = intake.cursor.or(self.cursor.take());
             for signal in intake.signals {
                 match &signal {
                     Signal::Event(Event::Metric(_)) => self.samples += 1,
@@ -62,6 +66,16 @@ impl Scene {
                 self.detector.observe(&signal, &mut findings);
                 found.extend(findings.into_iter().map(|finding| self.describe(finding.condition)));
             }
+        }
+        found
+    }
+
+    /// Like [`run`](Self::run), but opens the source again every 20 s.
+    async fn run_with_reloads(&mut self, duration: u64) -> Vec<String> {
+        let mut found = Vec::new();
+        for _ in 0..duration / 20 {
+            self.intakes = Intakes::open_from(&self.source, self.cursor.clone()).await;
+            found.extend(self.run(20).await);
         }
         found
     }
@@ -178,4 +192,35 @@ async fn a_changed_password_opens_an_issue_after_five_minutes() {
     let start = "open: No measurements of node 127.0.0.1:";
     assert!(found.iter().any(|line| line.starts_with(start) && line.contains("401")), "{found:?}");
     assert_eq!(found.len(), 3, "one for each node: {found:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_without_the_password_is_excused_only_while_it_copies_the_log() {
+    let cluster = Cluster::builder().insecure().with_credentials("ops", "changeit").build();
+    let mut scene = Scene::with(cluster, Threshold::not_measured().build().expect("valid")).await;
+    scene.cluster.set_write_rate(60e6);
+    scene.run(200).await;
+    let follower = (1..=3).find(|node| !scene.cluster.leaders().contains(node)).expect("a follower");
+    scene.cluster.fall_behind(follower, 10 << 30);
+    scene.cluster.forget_password(follower);
+    assert_eq!(scene.run_with_reloads(400).await, Vec::<String>::new());
+
+    scene.cluster.stall(follower);
+    let found = scene.run_with_reloads(400).await;
+    assert_eq!((count(&found, "open: "), count(&found, "closed")), (1, 0), "{found:?}");
+    assert!(found.iter().any(|line| line.contains("this one is behind, and does not replicate")), "{found:?}");
+
+    scene.cluster.recover(follower);
+    scene.cluster.forget_password(follower);
+    assert_eq!(scene.run(60).await.last().map(String::as_str), Some("closed"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn reloads_do_not_hide_a_hanging_disk() {
+    let detector = ClusterConsensus::availability().build().expect("valid");
+    let mut scene = Scene::with(Cluster::builder().insecure().build(), detector).await;
+    scene.run(60).await;
+    scene.cluster.hang_disk(scene.cluster.leaders()[0]);
+    let found = scene.run_with_reloads(120).await;
+    assert_eq!((count(&found, "open: "), count(&found, "closed")), (1, 0), "{found:?}");
 }

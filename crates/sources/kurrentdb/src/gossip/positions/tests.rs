@@ -140,3 +140,16 @@ fn starting_member_rebuilds_only_an_incomplete_index_that_advances() {
     assert_eq!(last([round(225), round(225)]), [""; 0]);
     assert_eq!(last([round(100), round(899)]), [""; 0]);
 }
+
+#[test]
+fn waits_continue_after_a_reload_unless_the_positions_have_moved() {
+    let mut before = Positions::new(1.0);
+    let start = DateTime::from_timestamp(-30, 0).expect("a time");
+    before.of_round(&entries(-30, &[BLOCKED, IDLE, IDLE]), Some(&"a".into()), 3, start);
+    let saved = serde_json::to_string(&before.waits()).expect("JSON");
+    let reloaded = || Positions::new(1.0).with_waits(serde_json::from_str(&saved).expect("JSON"));
+    let blocked = last_of(reloaded(), None, [entries(0, &[BLOCKED, IDLE, IDLE])]);
+    assert_eq!(blocked, ["writer_blocked_seconds a 30", "commit_wait_seconds a 30"]);
+    let moved = || [entries(0, &[(990, 950, 900), IDLE, IDLE])];
+    assert_eq!(last_of(reloaded(), None, moved()), last(moved()));
+}
