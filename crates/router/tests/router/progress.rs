@@ -35,6 +35,12 @@ async fn time_above_the_limit_survives_a_stop_but_the_pause_does_not_count() {
     let router = start(&world.other_machine(), 100.0).await;
     assert!(!measure(&world, &router, 2).await);
     assert!(measure(&world, &router, 2).await);
+    // The record of an open issue has the time of its last sample.
+    for _ in 0..12 {
+        router.publish(Sample::new("depth", resource("a"), 0.0, "1", world.now()).expect("finite").into()).await;
+        wait(10).await;
+    }
+    assert!(router.open().await.is_empty());
     assert!(!world.records(Space::Catalog).contains(&"progress/deep".to_owned()));
 }
 

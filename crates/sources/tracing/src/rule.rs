@@ -157,8 +157,7 @@ impl Detector for RuleDetector {
 
     /// Returns the start of each quiet period in milliseconds, by the ID of its issue.
     fn save_progress(&self) -> Option<String> {
-        let periods =
-            self.open.iter().filter_map(|(key, since)| Some((key.id().to_string(), (*since)?.timestamp_millis())));
+        let periods = self.open.iter().filter_map(|(key, since)| Some((key.id(), (*since)?.timestamp_millis())));
         let periods: BTreeMap<String, i64> = periods.collect();
         if periods.is_empty() { None } else { serde_json::to_string(&periods).ok() }
     }
@@ -167,7 +166,7 @@ impl Detector for RuleDetector {
         let periods: BTreeMap<String, i64> = serde_json::from_str(saved).unwrap_or_default();
         let pause = TimeDelta::from_std(pause).unwrap_or(TimeDelta::MAX);
         for (key, since) in &mut self.open {
-            let saved = periods.get(&key.id().to_string()).copied().and_then(DateTime::from_timestamp_millis);
+            let saved = periods.get(&key.id()).copied().and_then(DateTime::from_timestamp_millis);
             *since = saved.and_then(|since| since.checked_add_signed(pause));
         }
     }
