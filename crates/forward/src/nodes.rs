@@ -314,3 +314,22 @@ fn mismatch(interval: Option<Duration>, is_listed: bool, longest: Duration) -> O
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_for_a_replaced_machine_continues_after_a_reload() {
+        let machine = |name: &str, joined_at, limit| {
+            let node = Node { pulse: Some((joined_at, limit)), joined_at, is_in_kubernetes: true, ..Node::default() };
+            (Resource::new().with_cluster("orders").with_node(name), node)
+        };
+        let mut nodes = Nodes::from(vec![machine("old", 0, 30_000), machine("new", 50_000, u64::MAX)]);
+        let is_removed = [60, 120, 180].map(|second| {
+            nodes = serde_json::from_str(&serde_json::to_string(&nodes).expect("JSON")).expect("JSON");
+            !nodes.remove_replaced(DateTime::from_timestamp(second, 0).expect("a time")).is_empty()
+        });
+        assert_eq!(is_removed, [false, false, true]);
+    }
+}
