@@ -48,7 +48,7 @@ pub(crate) use self::record::RecordArgs;
 pub(crate) use self::repair::RepairArgs;
 pub(crate) use self::replay::ReplayArgs;
 pub(crate) use self::route::RouteArgs;
-pub(crate) use self::run::{RuleArgs, RunArgs};
+pub(crate) use self::run::{PrintArgs, RuleArgs, RunArgs};
 pub(crate) use self::simulate::SimulateArgs;
 pub(crate) use self::state::{TransferArgs, TransferCommand};
 pub(crate) use self::status::StatusArgs;
@@ -99,7 +99,8 @@ pub(crate) enum Command {
     /// Monitor and send alerts until stopped
     ///
     /// Reads the configuration from FILE, or from tidegate.toml in the current directory. Without a configuration file,
-    /// or with a flag that replaces it, monitors this machine and prints issues on the terminal.
+    /// monitors this machine and prints issues on the terminal. --state-dir, --metrics and the flags for monitoring and
+    /// alert rules are only valid without a file.
     ///
     /// Issues go to standard output, log messages to standard error. On a terminal, the last line shows the current
     /// state. Press Ctrl-C to stop, and again to stop without waiting for deliveries.

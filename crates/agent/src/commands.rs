@@ -37,7 +37,7 @@ use tidegate::config::Registry;
 use tidegate::sinks::console::{Output, Screen};
 use tracing::Level;
 
-use crate::args::Command;
+use crate::args::{Command, PrintArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::location::Location;
@@ -79,7 +79,8 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let context = Context::new(registry, screen.clone(), Location::of(&command));
+    let print = if let Command::Run(args) = &command { args.print } else { PrintArgs::default() };
+    let context = Context::new(registry, screen.clone(), Location::of(&command), print);
     if context.file != Location::Unused {
         program::set_invocation(context.file.invocation());
     }

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use tidegate::config::Registry;
-use tidegate::sinks::console::Screen;
+use tidegate::sinks::console::{Screen, registration_with_overrides};
 
+use crate::args::PrintArgs;
 use crate::location::Location;
 
 /// The environment of a command.
@@ -18,8 +19,10 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn new(registry: Registry, screen: Screen, file: Location) -> Self {
-        Self { registry: Arc::new(registry.with_console(screen.clone())), screen, file }
+    /// Creates the environment. The flags in `print` apply to each console integration.
+    pub(crate) fn new(registry: Registry, screen: Screen, file: Location, print: PrintArgs) -> Self {
+        let console = registration_with_overrides(screen.clone(), move |config| print.apply_to(config));
+        Self { registry: Arc::new(registry.with_registration(console)), screen, file }
     }
 }
 

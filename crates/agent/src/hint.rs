@@ -20,13 +20,6 @@ pub(crate) fn of(command: &Command) -> Option<String> {
         Command::Route(args) => assumed_label(|name| {
             args.labels.iter().find(|label| label.0 == name && !label.1.is_empty()).map(|label| &*label.1)
         })?,
-        Command::Run(args) if args.file().is_none() && Path::new(DEFAULT_FILE).exists() => {
-            let settings = if args.state_dir.is_some() { "`state_dir`" } else { "these options" };
-            format!(
-                "{DEFAULT_FILE} is ignored, because the flags replace it, so alerts go only to this terminal; to use the \
-                 file, set {settings} in it and run: {PROGRAM} run --config {DEFAULT_FILE}"
-            )
-        }
         _ => return None,
     };
     Some(format!("note: {}\n", escape(&hint)))

@@ -10,8 +10,10 @@ use rustix::pipe::{PipeFlags, fcntl_setpipe_size, pipe_with};
 use rustix::process::Signal;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::Value;
+use tidegate_testkit::acceptance::ClosedPort;
 
-use crate::common::{Ended, Process, assert_contains, run, tidegate};
+use crate::common::site::Site;
+use crate::common::{Ended, Process, assert_contains, run, tidegate, wait_until};
 
 /// Limits that this machine does not exceed.
 const QUIET: [&str; 6] = ["--core-load-limit", "100000", "--disk-limit", "0.999999", "--memory-close-for", "1h"];
@@ -76,24 +78,37 @@ fn text_in_a_file_has_no_colours_and_no_status_line() {
 }
 
 #[test]
-fn flags_replace_the_configuration_file_of_the_folder() {
+fn configuration_file_of_the_directory_is_used_or_the_flag_is_refused() {
     let folder = tempfile::tempdir().expect("created");
-    for exists in [false, true] {
-        if exists {
-            std::fs::write(folder.path().join("tidegate.toml"), "").expect("written");
-        }
-        let mut command = tidegate(&[&["run"], &QUIET[..]].concat());
-        let mut process = Process::of(command.current_dir(folder.path()).spawn().expect("started"));
-        let log = process.read_log_until("Press Ctrl-C to stop.");
-        process.signal(Signal::TERM);
-        process.wait();
-        assert_eq!(log.contains("because of the flags, tidegate.toml is not used"), exists, "{log}");
-    }
-    // Without flags the file is used, with or without its name.
-    for args in [&["run"][..], &["run", "tidegate.toml"]] {
+    let file = folder.path().join("tidegate.toml");
+    let fails = |args: &[&str], expected: &[&str]| {
         let ended = Ended::of(tidegate(args).current_dir(folder.path()));
         assert_eq!(ended.code, Some(2), "{args:?}: {ended:?}");
-        assert_contains(&ended.stderr, &["tidegate.toml has no [[integration]]"]);
+        assert_contains(&ended.stderr, expected);
+    };
+    std::os::unix::fs::symlink("target.toml", &file).expect("linked");
+    fails(&["run"], &["tidegate.toml"]);
+    std::fs::write(&file, "").expect("written");
+    for args in [&["run"][..], &["run", "tidegate.toml"], &["run", "--json"], &["run", "--no-color"]] {
+        fails(args, &["tidegate.toml has no [[integration]]"]);
+    }
+    fails(&["run", "--json", "--disk-limit", "0.5"], &["--disk-limit cannot", "`open.above` of [detector.disk-usage]"]);
+    fails(&["run", "--state-dir", "state"], &["--state-dir cannot", "set `state_dir` in the file"]);
+    fails(&["run", "tidegate.toml", "--metrics"], &["--metrics cannot", "`source` of [[integration]]"]);
+}
+
+#[tokio::test]
+async fn json_applies_to_the_console_integrations_of_a_file() {
+    let source = "[[source]]\ntype = \"host\"\n[detector.memory-usage]\nopen = { above = 0.000001 }\ncritical = 1.0\n";
+    let port = ClosedPort::reserve();
+    for (sink, expected) in [
+        ("sink = \"console\"".to_owned(), "\"kind\":\"memory-usage\""),
+        (format!("sink = \"webhook\"\nurl = \"{}\"", port.url()), "--json prints no events"),
+    ] {
+        let site = Site::new(&format!("{source}[[integration]]\nname = \"out\"\n{sink}\n"));
+        let agent = site.start_with(&["--json"]);
+        wait_until(expected, || agent.output().contains(expected)).await;
+        agent.kill();
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use tidegate::base::{parse_duration, parse_share};
+use tidegate::sinks::console::{Colour, ConsoleConfig, Format};
 
 use super::{DEFAULT_FILE, path};
 use crate::logging::LogFormat;
@@ -12,20 +13,20 @@ use crate::run::flags::{parse_limit, parse_load};
 
 #[derive(Debug, Default, PartialEq, clap::Args)]
 pub(crate) struct RunArgs {
-    /// The configuration file [default: tidegate.toml, if it exists and no other flag is given]
-    #[arg(value_name = "FILE", conflicts_with_all = ["MonitorArgs", "PrintArgs", "RuleArgs"], value_parser = path())]
+    /// The configuration file [default: tidegate.toml, if it exists]
+    #[arg(value_name = "FILE", value_parser = path())]
     file: Option<PathBuf>,
     /// The same as FILE
-    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["file", "MonitorArgs", "PrintArgs", "RuleArgs"], value_parser = path())]
+    #[arg(short, long, value_name = "FILE", conflicts_with = "file", value_parser = path())]
     config: Option<PathBuf>,
     /// Reload the configuration file when it changes
-    #[arg(long, conflicts_with_all = ["state_dir", "MonitorArgs", "PrintArgs", "RuleArgs"])]
+    #[arg(long)]
     pub(crate) watch_config: bool,
     /// Format of the messages on standard error; json: one object per line [default: TIDEGATE_LOG_FORMAT, or text]
     #[arg(long, value_name = "FORMAT", ignore_case = true)]
     pub(crate) log_format: Option<LogFormat>,
     /// Store events and state in this directory, so that open issues survive a restart [default: in memory]
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["config", "file"], value_parser = path())]
+    #[arg(long, value_name = "FOLDER", value_parser = path())]
     pub(crate) state_dir: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) monitor: MonitorArgs,
@@ -36,12 +37,11 @@ pub(crate) struct RunArgs {
 }
 
 impl RunArgs {
-    /// Returns the configuration file; `None` if the flags replace it.
+    /// Returns the configuration file; `None` if there is none.
     pub(crate) fn file(&self) -> Option<&Path> {
         let given = self.config.as_deref().or(self.file.as_deref());
-        let has_other_flags =
-            *self != Self { watch_config: self.watch_config, log_format: self.log_format, ..Self::default() };
-        given.or_else(|| Some(Path::new(DEFAULT_FILE)).filter(|file| !has_other_flags && file.exists()))
+        // A broken link counts, so that the agent reports it instead of running without the file.
+        given.or_else(|| Some(Path::new(DEFAULT_FILE)).filter(|file| file.symlink_metadata().is_ok()))
     }
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct MonitorArgs {
     pub(crate) cluster: Option<String>,
 }
 
-#[derive(Debug, Default, PartialEq, clap::Args)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, clap::Args)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct PrintArgs {
     /// Print each event as one line of JSON
@@ -91,14 +91,15 @@ enum When {
 }
 
 impl PrintArgs {
-    /// Returns the value of the key `color`.
-    pub(crate) fn color(&self) -> &'static str {
-        match self.color {
-            _ if self.no_color => "never",
-            When::Auto => "auto",
-            When::Always => "always",
-            When::Never => "never",
-        }
+    /// Returns the settings of a console integration with these flags.
+    pub(crate) fn apply_to(self, config: ConsoleConfig) -> ConsoleConfig {
+        let color = match self.color {
+            _ if self.no_color => Colour::Never,
+            When::Auto => config.color,
+            When::Always => Colour::Always,
+            When::Never => Colour::Never,
+        };
+        ConsoleConfig { format: if self.json { Format::Json } else { config.format }, color }
     }
 }
 

@@ -1,7 +1,6 @@
 //! A valid configuration, and the program built from it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,7 +16,7 @@ use tidegate::sinks::console::escape;
 use tidegate::status::{Notifications, Status, StatusPage};
 use tokio::sync::mpsc;
 
-use crate::args::{DEFAULT_FILE, RunArgs};
+use crate::args::RunArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::{self, PROGRAM};
@@ -213,7 +212,6 @@ impl Configuration {
             tls => tls?,
         };
         let server_summary = summary::Server::new(&self.plan, tls.as_ref());
-        let is_default = self.file.is_none();
         let storage = self.plan.storage().clone();
         let stores = Stores::open(&storage).await?;
         let shared_state = self.plan.shared_state().cloned();
@@ -235,9 +233,6 @@ impl Configuration {
         }
         text.push_str(&dir.map(|dir| changes::since_last_start(dir, &components)).unwrap_or_default());
         text.push_str(&warnings);
-        if is_default && Path::new(DEFAULT_FILE).exists() {
-            let _ = writeln!(text, "note: because of the flags, {DEFAULT_FILE} is not used; to use it: {PROGRAM} run");
-        }
         let has_keyboard = Starter::of_process() == Starter::Other || context.screen.is_message_terminal();
         text.push_str(if has_keyboard { "Press Ctrl-C to stop.\n\n" } else { "\n" });
         context.screen.print(crate::logging::report(tracing::Level::INFO, text));

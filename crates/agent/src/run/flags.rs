@@ -1,13 +1,15 @@
-//! The configuration of `tidegate run` without `--config`: a default file in which flags set single keys.
+//! The configuration of `tidegate run` without a file: a default file in which flags set single keys.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate::base::parse_share;
 use tidegate::config::{Config, ConfigErrors, Plan, Registry};
 use tidegate::detect::Threshold;
+use tidegate::sinks::console::escape;
 
-use crate::args::{RuleArgs, RunArgs};
+use crate::args::{DEFAULT_FILE, RuleArgs, RunArgs};
 use crate::failure::Failure;
 use crate::toml::format_value;
 
@@ -25,16 +27,56 @@ pub(crate) fn build(args: &RunArgs, registry: &Registry) -> Result<Plan, Failure
     })
 }
 
-/// Returns the values of all flags that differ from the default file.
+/// Refuses a flag that sets a key of the default configuration, because the agent runs with `file` instead.
+pub(crate) fn check_with_file(args: &RunArgs, file: &Path) -> Result<(), Failure> {
+    let (flag, key) = match (&args.state_dir, given(args).first()) {
+        (Some(_), _) => ("--state-dir", "`state_dir`".to_owned()),
+        (None, Some((flag, _))) => (*flag, key_of(flag)),
+        (None, None) => return Ok(()),
+    };
+    let file = file.display().to_string();
+    Err(Failure::Usage(format!(
+        "{flag} cannot be used with the configuration file {}; remove the flag, and set {key} in the file. To monitor only \
+         this machine, run the command without a file, in a directory that has no {DEFAULT_FILE}",
+        escape(&file)
+    )))
+}
+
+/// Describes the first key that a flag sets, such as "`open.above` of [detector.disk-usage]".
+fn key_of(flag: &str) -> String {
+    let mut table = "";
+    for line in DEFAULT.lines() {
+        match setting(line) {
+            Some((key, found)) if found == flag => return format!("`{key}` of {table}"),
+            None if line.starts_with('[') => table = line,
+            _ => {}
+        }
+    }
+    "its key".to_owned()
+}
+
+/// Returns the values that differ from the default file: those of the flags, and those that follow from them.
 fn settings(args: &RunArgs) -> Vec<(&'static str, Value)> {
+    let mut settings = given(args);
+    // The first value of a flag counts.
+    settings.push(("--interval", seconds(fitting_interval(&args.rules))));
+    // `--disk-for 0` does not change the number of samples, unlike `for = "0"` in a file.
+    settings.extend(args.rules.disk_for.map(|_| ("--disk-samples", Threshold::disk_usage().open().samples().into())));
+    settings
+}
+
+fn seconds(time: Duration) -> Value {
+    format!("{}s", time.as_secs_f64()).into()
+}
+
+/// Returns the flags on the command line that set a key, with its value.
+fn given(args: &RunArgs) -> Vec<(&'static str, Value)> {
     let RunArgs { monitor, print, rules, .. } = args;
     let text = |text: &Option<String>| text.as_deref().map(Value::from);
     let number = |number: Option<f64>| number.map(Value::from);
-    let time = |time: Option<Duration>| time.map(|time| Value::from(format!("{}s", time.as_secs_f64())));
-    // `--disk-for 0` does not change the number of samples, unlike `for = "0"` in a file.
-    let samples = rules.disk_samples.or(rules.disk_for.map(|_| Threshold::disk_usage().open().samples()));
+    let time = |time: Option<Duration>| time.map(seconds);
     let settings = [
-        ("--interval", time(Some(monitor.interval.unwrap_or_else(|| fitting_interval(rules))))),
+        ("--interval", time(monitor.interval)),
         ("--volume", (!monitor.volumes.is_empty()).then(|| json!(monitor.volumes))),
         ("--machine-memory", monitor.machine_memory.then_some(Value::Bool(false))),
         ("--node", text(&monitor.node)),
@@ -45,7 +87,7 @@ fn settings(args: &RunArgs) -> Vec<(&'static str, Value)> {
         ("--core-load-close-for", time(rules.core_load_close_for)),
         ("--disk-limit", number(rules.disk_limit)),
         ("--disk-for", time(rules.disk_for)),
-        ("--disk-samples", samples.map(Value::from)),
+        ("--disk-samples", rules.disk_samples.map(Value::from)),
         ("--disk-critical", number(rules.disk_critical)),
         ("--disk-close", number(rules.disk_close)),
         ("--disk-close-for", time(rules.disk_close_for)),
@@ -56,8 +98,6 @@ fn settings(args: &RunArgs) -> Vec<(&'static str, Value)> {
         ("--memory-close-for", time(rules.memory_close_for)),
         ("--stale-after", time(rules.stale_after)),
         ("--metrics", print.metrics.then(|| json!(["issues", "notifications", "metrics"]))),
-        ("--json", print.json.then(|| json!("json"))),
-        ("--color", Some(json!(print.color()))),
     ];
     settings.into_iter().filter_map(|(flag, value)| Some((flag, value?))).collect()
 }
@@ -286,6 +326,27 @@ mod tests {
             let error = plan(flags).map(drop).expect_err("invalid");
             assert!(error.starts_with(message), "{flags:?}: {error}");
         }
+    }
+
+    #[test]
+    fn each_flag_applies_to_a_file_or_is_refused_with_its_key() {
+        let command = Args::command();
+        let run = command.find_subcommand("run").expect("a command");
+        let mut accepted = Vec::new();
+        for argument in run.get_arguments() {
+            let Some(flag) = argument.get_long().map(|name| format!("--{name}")) else { continue };
+            let parse = |value: &[&str]| Args::try_parse_from([&["tidegate", "run", &flag], value].concat()).ok();
+            let values: [&[&str]; 6] = [&[], &["0.5"], &["1s"], &["1"], &["never"], &["json"]];
+            let Command::Run(args) = values.into_iter().find_map(parse).expect(&flag).command else {
+                panic!("not run")
+            };
+            match check_with_file(&args, Path::new("a.toml")) {
+                Ok(()) => accepted.push(flag),
+                Err(Failure::Usage(why)) => assert!(why.starts_with(&flag) && why.contains("and set `"), "{why}"),
+                Err(other) => panic!("{other:?}"),
+            }
+        }
+        assert_eq!(accepted, ["--config", "--watch-config", "--log-format", "--json", "--color", "--no-color"]);
     }
 
     #[test]

@@ -57,6 +57,7 @@ pub(crate) async fn run(
     configuration: Configuration,
     member: Arc<Member>,
     watches_file: bool,
+    has_status_line: bool,
     mut stop: Stop,
     context: &Context,
 ) -> Result<String, Failure> {
@@ -79,7 +80,7 @@ pub(crate) async fn run(
                 break end;
             }
         };
-        let end = lead(&lease.term, standby, &mut reloader, &mut stop, context).await;
+        let end = lead(&lease.term, standby, &mut reloader, &mut stop, has_status_line, context).await;
         lease.release(RELEASE, !matches!(end, Err(Failure::Router(_)))).await;
         match end {
             Err(Failure::Router(reason)) => member.report_loss(&reason),
@@ -125,6 +126,7 @@ async fn lead(
     standby: Server,
     reloader: &mut Reloader,
     stop: &mut Stop,
+    has_status_line: bool,
     context: &Context,
 ) -> Result<String, Failure> {
     let session = match Box::pin(or_stopped(reloader.take_over(term.clone()), stop.signal())).await {
@@ -135,5 +137,5 @@ async fn lead(
     drop(standby);
     let mut tests = JoinSet::new();
     tests.spawn(reloader.run_tests());
-    Ok(monitor(session, reloader, stop, true, &context.screen).await?.summary())
+    Ok(monitor(session, reloader, stop, has_status_line, &context.screen).await?.summary())
 }
