@@ -204,7 +204,7 @@ impl Source for Prometheus {
         let (output, mut intakes) = mpsc::channel(1);
         let (targets, now, mut tasks) = (&self.shared.targets, Instant::now(), JoinSet::new());
         for (index, target) in targets.iter().enumerate() {
-            let start = now + self.interval().mul_f64(phase(index, targets.len()));
+            let start = now + first_delay(phase(index, targets.len()), self.interval(), self.clock.system_time());
             tasks.spawn(self.clone().poll(target.clone(), start, output.clone()));
         }
         tasks.spawn(self.clone().sweep());
@@ -235,6 +235,20 @@ fn phase(index: usize, targets: usize) -> f64 {
     (index * slots / targets) as f64 / slots as f64
 }
 
+/// Returns the time until the first scrape of a target. Only the first slot starts at once.
+///
+/// The others follow the clock. If they counted from the start, frequent reloads would prevent their scrapes.
+fn first_delay(phase: f64, interval: Duration, now: DateTime<Utc>) -> Duration {
+    let offset = interval.mul_f64(phase).as_nanos();
+    let since_epoch = (now - DateTime::UNIX_EPOCH).to_std().unwrap_or_default().as_nanos();
+    match since_epoch.checked_rem(interval.as_nanos()) {
+        Some(elapsed) if offset > 0 => {
+            Duration::from_nanos_u128((offset + interval.as_nanos() - elapsed) % interval.as_nanos())
+        }
+        _ => Duration::ZERO,
+    }
+}
+
 impl fmt::Debug for Prometheus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Prometheus").field("name", &self.name()).field("targets", &self.resources()).finish()
@@ -244,6 +258,15 @@ impl fmt::Debug for Prometheus {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_reload_keeps_the_time_of_the_next_scrape() {
+        let delay = |phase, second| {
+            first_delay(phase, Duration::from_secs(30), DateTime::from_timestamp(second, 0).expect("a time")).as_secs()
+        };
+        assert_eq!([60, 70, 75, 80].map(|second| delay(0.5, second)), [15, 5, 0, 25]);
+        assert_eq!(delay(0.0, 70), 0);
+    }
 
     #[test]
     fn only_many_targets_share_a_time() {
