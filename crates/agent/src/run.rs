@@ -27,6 +27,7 @@ mod unusable;
 use std::future::pending;
 
 use tidegate::sinks::console::Screen;
+use tokio::time::Instant;
 
 use self::reload::Reloader;
 use self::session::{End, RELOAD, Session};
@@ -42,16 +43,19 @@ pub(crate) async fn monitor(
     has_status_line: bool,
     screen: &Screen,
 ) -> Result<End, Failure> {
+    let mut heartbeat_timers = heartbeat::Timers::new();
+    let mut unusable_since = None;
     loop {
         let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
         let integrations = reloader.report_integrations(handle.clone());
         let settings = std::mem::take(&mut session.unusable);
+        unusable_since = (!settings.is_empty()).then(|| unusable_since.unwrap_or_else(Instant::now));
         let task = async {
             let status = status_line::show(&handle, screen, || None);
             let status = async { if has_status_line { status.await } else { pending().await } };
             let beat = async {
                 match &heartbeat {
-                    Some(heartbeat) => match heartbeat.run(&handle).await {},
+                    Some(heartbeat) => match heartbeat.run(&handle, &mut heartbeat_timers).await {},
                     None => pending().await,
                 }
             };
@@ -59,7 +63,7 @@ pub(crate) async fn monitor(
                 reason = status => reason,
                 reason = beat => reason,
                 reason = integrations => reason,
-                reason = unusable::report::<&str>(&settings, &handle) => reason,
+                reason = unusable::report::<&str>(&settings, unusable_since, &handle) => reason,
                 found = reloader.next(&handle) => {
                     next = Some(found);
                     RELOAD

@@ -57,8 +57,8 @@ pub use self::{
     integration::validate_name,
     issue_log::{issue_changed, mute_ended, mute_started},
     lane::{
-        Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, Next, Ticket, Unsaved, later, log_position, size,
-        sooner,
+        Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, LaneTimers, Next, Ticket, Unsaved, later,
+        log_position, size, sooner,
     },
     mute::LONGEST_AUTHOR,
     pipeline::{

@@ -1,6 +1,7 @@
 //! Alerts of other programs, and their mapping to issues.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
@@ -25,12 +26,15 @@ pub struct Alert {
     pub starts_at: Option<DateTime<Utc>>,
     /// When it has ended, or ends unless it is sent again. Default: after the resolve timeout.
     pub ends_at: Option<DateTime<Utc>>,
+    /// The address from which it was posted. The alert does not expire while that address is refused.
+    #[doc(hidden)]
+    pub posted_from: Option<IpAddr>,
 }
 
 impl Alert {
     /// Creates an alert that fires now.
     pub fn new(labels: Labels) -> Self {
-        Self { labels, annotations: Labels::new(), starts_at: None, ends_at: None }
+        Self { labels, annotations: Labels::new(), starts_at: None, ends_at: None, posted_from: None }
     }
 }
 

@@ -23,8 +23,8 @@ use crate::intake_queue::IntakeQueue;
 use crate::lease::{FencedState, LeaseWatch};
 use crate::{
     ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, LISTENER_UNAVAILABLE,
-    Lease, MuteWindow, Readings, Router, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
-    STORE_FAILING,
+    Lease, MuteWindow, Readings, RefusedPosts, Router, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// The kinds of issues that the router opens itself. No detector can have one of them.
@@ -77,6 +77,7 @@ pub struct RouterBuilder {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Random,
     pub(crate) readings: Readings,
+    pub(crate) changed_integrations: Vec<Name>,
     pub(crate) grace: Duration,
     pub(crate) reserve: usize,
     pub(crate) has_steady_issues: bool,
@@ -118,6 +119,7 @@ impl Default for RouterBuilder {
             clock: Arc::new(SystemClock::new()),
             random: Random::from_entropy(),
             readings: Readings::default(),
+            changed_integrations: Vec::new(),
             grace: Duration::from_secs(10),
             reserve: RESERVE_BYTES,
             has_steady_issues: true,
@@ -345,8 +347,18 @@ impl RouterBuilder {
     /// Continues the [readings](Handle::readings) of a router with the same state, which must stop before this one runs.
     ///
     /// At the start, they get the limits of the new detectors, and lose the resources that no source names any more.
+    ///
+    /// This router also continues the timers of that one, such as the expiry of alerts and the duration of a failure. A failing
+    /// integration tries again at once.
     pub fn with_readings(mut self, readings: Readings) -> Self {
         self.readings = readings;
+        self
+    }
+
+    /// Names the integrations whose settings differ from those of the [former router](Self::with_readings). Their failures end.
+    #[doc(hidden)]
+    pub fn with_changed_integrations(mut self, names: impl IntoIterator<Item = impl Into<Name>>) -> Self {
+        self.changed_integrations.extend(names.into_iter().map(Into::into));
         self
     }
 
@@ -453,6 +465,7 @@ impl RouterBuilder {
             state,
             bulk,
             readings,
+            refused_posts: RefusedPosts::default(),
             detected,
             rules,
             guide,

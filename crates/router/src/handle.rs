@@ -14,7 +14,8 @@ use crate::engine::{AcknowledgementChange, Episodes, Scope, SourceState};
 use crate::intake_queue::IntakeQueue;
 use crate::listener_task::{ConnectionKey, Target};
 use crate::{
-    AlertStatus, Integration, IntegrationStatus, Mute, MuteWindow, Readings, RouterError, RouterErrorKind, Snapshot,
+    AlertStatus, Integration, IntegrationStatus, Mute, MuteWindow, Readings, RefusedPosts, RouterError,
+    RouterErrorKind, Snapshot,
 };
 
 mod acknowledgements;
@@ -156,6 +157,7 @@ pub struct Handle {
     pub(crate) state: Weak<dyn StateStore>,
     pub(crate) bulk: Weak<dyn EventLog>,
     pub(crate) readings: Readings,
+    pub(crate) refused_posts: RefusedPosts,
     /// The kinds of issues of the detectors and the router.
     pub(crate) detected: Arc<BTreeSet<Name>>,
     /// The kinds of the detectors that have a status.

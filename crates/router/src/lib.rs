@@ -79,6 +79,7 @@ mod lease;
 mod listener_task;
 mod overrides;
 mod readings;
+mod refused_posts;
 mod response_times;
 mod router;
 mod sink_calls;
@@ -96,6 +97,8 @@ pub use handle::{Handle, LogLines};
 pub use lease::Lease;
 pub use overrides::Overrides;
 pub use readings::{ClusterFigures, DailyPoint, DailyUptime, DailyUsage, NodeStatus, Readings, VolumeFigures};
+#[doc(hidden)]
+pub use refused_posts::{RefusalCause, RefusedPosts};
 pub use response_times::ResponseTimes;
 pub use router::Router;
 #[doc(hidden)]

@@ -29,7 +29,7 @@ const NOT_FIRING: &str = "All issues of this alert are muted or resolved, so not
 const NOT_ALLOWED: &str = "You are not on the list of users who may respond to this alert.";
 
 /// The state of a connection.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Connection {
     connected_at: Option<Instant>,
     /// The last error.
@@ -39,6 +39,17 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) fn is_working(&self) -> bool {
         self.connected_at.is_some_and(|at| at.elapsed() >= STEADY)
+    }
+
+    /// Returns the state as if a reload had not ended the connection `before`. A failure since then replaces that one.
+    pub(crate) fn continuing(&self, before: &Self) -> Self {
+        if self.error.is_some() {
+            return self.clone();
+        }
+        Self {
+            connected_at: self.connected_at.map(|at| before.connected_at.unwrap_or(at)),
+            error: before.error.clone(),
+        }
     }
 }
 

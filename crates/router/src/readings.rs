@@ -18,6 +18,8 @@ use recent_lines::RecentLines;
 use series::Series;
 use traces::Traces;
 
+use crate::engine::TimerSlot;
+
 mod clusters;
 mod daily;
 mod days;
@@ -56,6 +58,8 @@ pub struct Readings {
     state: Arc<Mutex<State>>,
     /// The log lines are here because a reload passes the readings to the next router.
     lines: Arc<Mutex<RecentLines>>,
+    /// The timers of a stopped router, for the same reason.
+    pub(crate) timers: TimerSlot,
 }
 
 /// The state of a node.
@@ -269,7 +273,7 @@ impl Readings {
         let mut state = self.lock();
         state.clusters.inherit();
         for gossip in state.nodes.values_mut().filter_map(|node| node.gossip.as_mut()) {
-            gossip.inherited_at = Some(now);
+            gossip.inherited_at.get_or_insert(now);
         }
     }
 

@@ -62,7 +62,6 @@ async fn first_heartbeat_is_sent_after_an_interval() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-#[ignore = "a known fault: each reload begins the interval again"]
 async fn reloads_do_not_stop_the_heartbeat() {
     let server = Server::start(|_| text(200, "OK")).await;
     let heartbeat = format!("[heartbeat]\nurl = \"{}\"\ninterval = \"3s\"\n", server.url());

@@ -12,7 +12,7 @@ use tidegate::event::{EventKind, Name};
 use tidegate::http::{Call, HttpTransport, Transport};
 use tidegate::router::routing::RecipientFilter;
 use tidegate::router::{Handle, Integration, Snapshot, SourceStatus, failed_integration};
-use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::Failure;
 
@@ -26,6 +26,32 @@ pub(crate) struct Heartbeat {
     transport: HttpTransport,
     /// The sources that submit data regularly, with the time without data after which they count as hanging.
     silences: HashMap<Name, TimeDelta>,
+}
+
+/// The timers of the heartbeat, which outlive a reload.
+pub(crate) struct Timers {
+    /// The start of the last attempt, or else of the agent: one that crashes after each start must not send heartbeats.
+    attempted_at: Instant,
+    is_sent: bool,
+    /// Since when each source is expected to submit data.
+    expected_since: HashMap<Name, Instant>,
+}
+
+impl Timers {
+    pub(crate) fn new() -> Self {
+        Self { attempted_at: Instant::now(), is_sent: true, expected_since: HashMap::new() }
+    }
+
+    /// Replaces the expected sources. The known ones keep their time.
+    fn expect<'a>(&mut self, sources: impl Iterator<Item = &'a Name>) {
+        let since = |name| self.expected_since.get(name).copied().unwrap_or_else(Instant::now);
+        self.expected_since = sources.map(|name| (name.clone(), since(name))).collect();
+    }
+
+    /// Returns for how long a source has been expected.
+    fn expected_for(&self, source: &Name) -> Duration {
+        self.expected_since.get(source).map(Instant::elapsed).unwrap_or_default()
+    }
 }
 
 impl Heartbeat {
@@ -44,21 +70,19 @@ impl Heartbeat {
     }
 
     /// Requests the URL at each interval while the router works.
-    pub(crate) async fn run(&self, handle: &Handle) -> Infallible {
+    pub(crate) async fn run(&self, handle: &Handle, timers: &mut Timers) -> Infallible {
         let clock = SystemClock::new();
-        let start = Instant::now();
-        // Not at once: an agent that crashes after each start must not send heartbeats.
-        let period = self.settings.interval();
-        let mut interval = interval_at(Instant::now() + period, period);
-        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut is_sent = true;
+        timers.expect(self.silences.keys());
+        // After a reload, a heartbeat can be due while the router still loads its state.
+        let _ = handle.store_failing().await;
         loop {
-            interval.tick().await;
+            sleep(self.settings.interval().saturating_sub(timers.attempted_at.elapsed())).await;
+            let start = Instant::now();
             let state = async { tokio::try_join!(handle.snapshot(), handle.integrations()) };
             let sent = match timeout(TIMEOUT, state).await {
                 Ok(Ok((snapshot, integrations))) => {
                     let now = clock.system_time();
-                    match self.problem(&snapshot, &integrations, now - start.elapsed(), now) {
+                    match self.problem(&snapshot, &integrations, |source| now - timers.expected_for(source), now) {
                         None => self.send().await,
                         Some(problem) => Err(problem),
                     }
@@ -66,11 +90,12 @@ impl Heartbeat {
                 _ => Err("the router does not respond".to_owned()),
             };
             match &sent {
-                Err(why) if is_sent => tracing::warn!(why, "no heartbeat was sent"),
-                Ok(()) if !is_sent => tracing::warn!("heartbeats are sent again"),
+                Err(why) if timers.is_sent => tracing::warn!(why, "no heartbeat was sent"),
+                Ok(()) if !timers.is_sent => tracing::warn!("heartbeats are sent again"),
                 _ => {}
             }
-            is_sent = sent.is_ok();
+            // Only now, so that the next session repeats an attempt that a reload has interrupted.
+            (timers.attempted_at, timers.is_sent) = (start, sent.is_ok());
         }
     }
 
@@ -79,7 +104,7 @@ impl Heartbeat {
         &self,
         snapshot: &Snapshot,
         integrations: &[Integration],
-        started_at: DateTime<Utc>,
+        started_at: impl Fn(&Name) -> DateTime<Utc>,
         now: DateTime<Utc>,
     ) -> Option<String> {
         if let Some(why) = &snapshot.store_failing {
@@ -89,7 +114,8 @@ impl Heartbeat {
             let silence = self.silences.get(&source.name);
             // tidegate reports an unavailable source itself.
             let is_open = source.away.is_none() && !source.resting && !source.ended;
-            is_open && silence.is_some_and(|silence| now - source.last_data_at.unwrap_or(started_at) > *silence)
+            let last = source.last_data_at.unwrap_or_else(|| started_at(&source.name));
+            is_open && silence.is_some_and(|silence| now - last > *silence)
         };
         if let Some(source) = snapshot.sources.iter().find(hangs) {
             return Some(format!("source {} sends no data", source.name));
@@ -146,6 +172,15 @@ mod tests {
         config.build(&Registry::standard()).expect("a valid configuration")
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn only_a_new_source_gets_its_whole_time_after_a_reload() {
+        let (mut timers, names) = (Timers::new(), ["old", "new"].map(Name::from));
+        timers.expect(names[..1].iter());
+        sleep(Duration::from_mins(1)).await;
+        timers.expect(names.iter());
+        assert_eq!(names.map(|name| timers.expected_for(&name).as_secs()), [60, 0]);
+    }
+
     #[tokio::test]
     async fn source_without_regular_data_stops_the_heartbeat() {
         // A missing log file is as silent as a source that hangs.
@@ -156,7 +191,7 @@ mod tests {
         let integrations = handle.integrations().await.expect("the router runs");
         let problem = |source: &str, minutes| {
             let heartbeat = Heartbeat::new(&plan(source)).expect("valid settings").expect("configured");
-            heartbeat.problem(&snapshot, &integrations, started_at, started_at + TimeDelta::minutes(minutes))
+            heartbeat.problem(&snapshot, &integrations, |_| started_at, started_at + TimeDelta::minutes(minutes))
         };
         let host = "type = \"host\"\ninterval = \"1m\"";
         assert_eq!(problem(host, 3), None);

@@ -57,8 +57,8 @@ const SLOW_RECOVERY_INTERVAL: Duration = Duration::from_mins(1);
 enum Addition {
     /// The detector that reports the readings of the first session.
     Report(Box<Readings>),
-    /// The readings of the router before a reload.
-    Inherited(tidegate::router::Readings),
+    /// The readings and timers of the router before a reload, and the names of the changed integrations.
+    Inherited(tidegate::router::Readings, Vec<String>),
 }
 
 /// The cause of a reload.
@@ -254,7 +254,9 @@ impl Reloader {
             // `apply` may have failed because of a store.
             let session = async {
                 check_stores(handle, self.term.as_ref()).await?;
-                self.session(plan, sockets, Some(Addition::Inherited(handle.readings().clone()))).await
+                let integrations = changed.iter().filter(|section| section.key == "integration");
+                let names = integrations.map(|section| section.name.clone()).collect();
+                self.session(plan, sockets, Some(Addition::Inherited(handle.readings().clone(), names))).await
             };
             let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
             Some(Session { deleted, ..session })
@@ -354,7 +356,9 @@ impl Reloader {
         let membership = self.membership_for(&plan);
         let extend = move |router: RouterBuilder| match addition {
             Some(Addition::Report(report)) => router.with_detector(*report),
-            Some(Addition::Inherited(readings)) => router.with_readings(readings),
+            Some(Addition::Inherited(readings, changed)) => {
+                router.with_readings(readings).with_changed_integrations(changed)
+            }
             None => router,
         };
         let session =

@@ -17,7 +17,7 @@ use tidegate::event::internal::SETTING_UNUSABLE;
 use tidegate::event::{IssueKey, Resource, Severity};
 use tidegate::router::{Handle, SECRET_DELAY};
 use tidegate::status::Tls;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::program::command;
 use crate::run::socket::ServerKind;
@@ -117,12 +117,16 @@ pub(crate) async fn recovery(settings: &[Unusable], interval: Duration) {
 }
 
 /// Logs the settings and opens their issue, or closes it if there are none. It does not return.
-pub(crate) async fn report<T>(settings: &[Unusable], handle: &Handle) -> T {
+///
+/// `since`: the start of the first of the sessions in a row that have had unusable settings.
+pub(crate) async fn report<T>(settings: &[Unusable], since: Option<Instant>, handle: &Handle) -> T {
     for setting in settings {
         tracing::warn!(setting = setting.name(), cause = setting.cause(), "running without an unusable setting");
     }
-    if !settings.is_empty() && settings.iter().all(Unusable::may_be_late) {
-        sleep(SECRET_DELAY).await;
+    if let Some(since) = since
+        && settings.iter().all(Unusable::may_be_late)
+    {
+        sleep_until(since + SECRET_DELAY).await;
     }
     let key = IssueKey::new(SETTING_UNUSABLE, Resource::new());
     // This fails only if the router has ended, or if a rule has the name of the kind.

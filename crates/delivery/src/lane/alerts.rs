@@ -12,7 +12,7 @@ use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
 use super::record::{LaneRecord, alerts_key};
-use super::{DeadLetter, Gate, Health, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved};
+use super::{DeadLetter, Gate, Health, LaneTimers, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved};
 use crate::saved::record::Record;
 use crate::{Events, Integration, Policy, Subscription};
 
@@ -63,6 +63,18 @@ impl AlertLane {
     #[doc(hidden)]
     pub fn set_clock_offset(&mut self, offset: TimeDelta) {
         self.outbox.clock_offset = offset;
+    }
+
+    /// Returns its failed attempts and recent sends, for its successor after a reload.
+    #[doc(hidden)]
+    pub fn timers(&self) -> LaneTimers {
+        self.outbox.timers()
+    }
+
+    /// Continues the timers from `before` a reload, before its first delivery. `step` is how far their clock was behind.
+    #[doc(hidden)]
+    pub fn resume(&mut self, before: LaneTimers, step: TimeDelta, now: DateTime<Utc>) {
+        self.outbox.resume(before, step, now);
     }
 
     /// Sets the unique name of the router, for the IDs of new alerts in a pager.

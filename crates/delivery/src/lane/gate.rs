@@ -186,6 +186,23 @@ impl Gate {
         Self { in_flight: before.in_flight, accepted: before.accepted, ..self }
     }
 
+    /// Continues the failure and the rate limit from `before` a reload. `step` is how far its clock was behind.
+    ///
+    /// The next attempt starts at once, because a secret may have been corrected. Only a wait that the service has requested stays.
+    pub fn resume(&mut self, before: Self, step: TimeDelta, now: DateTime<Utc>) {
+        let shift = |at: DateTime<Utc>| at.checked_add_signed(step).unwrap_or(at);
+        self.hold_until = before.requested_wait().map(shift);
+        (self.failures, self.accepted) = (before.failures, before.accepted);
+        self.failing_since = before.failing_since.map(shift);
+        self.failed_at = before.failed_at.map(shift);
+        self.shut = before.shut.map(|shut| Shut { since: shift(shut.since), next_try: Some(now) });
+        self.last_error = before.last_error;
+        self.rejecting = before.rejecting.map(|(since, why)| (shift(since), why));
+        if let Some((bucket, former)) = self.bucket.as_mut().zip(before.bucket) {
+            (bucket.tokens, bucket.counted_at) = (former.tokens, former.counted_at.map(shift));
+        }
+    }
+
     /// Starts no more deliveries, because the integration is being removed or another router takes over.
     pub fn leave(&mut self) {
         self.concurrency = 0;

@@ -31,7 +31,7 @@ pub use gate::{Gate, Health};
 pub(crate) use outbox::{
     Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, closed_by_hand, read_episode,
 };
-pub use outbox::{Next, Unsaved};
+pub use outbox::{LaneTimers, Next, Unsaved};
 pub use outcomes::CallResult;
 pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
 pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};

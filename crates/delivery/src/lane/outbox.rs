@@ -24,6 +24,7 @@ mod saving;
 mod send;
 mod settle;
 mod storm;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -46,6 +47,7 @@ pub use self::saving::Unsaved;
 use self::send::Call;
 pub use self::send::Next;
 use self::storm::Storm;
+pub use self::timers::LaneTimers;
 use super::again::Again;
 use super::{Subject, Ticket, later};
 use crate::Policy;

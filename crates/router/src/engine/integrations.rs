@@ -18,6 +18,7 @@ mod status;
 mod stop;
 mod tenant_text;
 mod tenants;
+mod timers;
 mod unsaved;
 
 use std::cell::LazyCell;
@@ -45,6 +46,7 @@ use self::open_issues::OpenIssues;
 use self::parties::{Parties, Party};
 pub(super) use self::sink_issue::issue_key;
 use self::state::{Done, IntegrationState, Wake};
+pub(super) use self::timers::IntegrationTimers;
 use super::effects::Effects;
 use super::issues::Issues;
 use super::storage::StoreFault;

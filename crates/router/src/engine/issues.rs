@@ -42,7 +42,7 @@ use tidegate_event::{
 use tidegate_store::{Change, StateStore};
 
 pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
-use self::alerts::Alerts;
+use self::alerts::{Alerts, Unsaved};
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
@@ -83,6 +83,12 @@ pub(super) struct Issues {
     acknowledgement_timeout: Option<Duration>,
     /// The number of invalid signals.
     refused: u64,
+}
+
+/// The timers of the alerts of other programs, for the next router after a reload.
+pub(super) struct AlertTimers {
+    alerts: Unsaved,
+    refusal_issue: RefusalIssue,
 }
 
 /// The latest state of issues and notifications. A replay must not send an older one.
@@ -147,7 +153,7 @@ impl Issues {
             ratios: Ratios::standard(),
             fallback: Fallback::new(std::mem::take(&mut parts.host_intervals)),
             readings: parts.readings.clone(),
-            alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
+            alerts: Alerts::new(parts.alerts.clone(), may_be_restored, handle.refused_posts.clone()),
             refusal_issue: RefusalIssue::default(),
             notifications: std::mem::take(&mut saved.notifications),
             has_notifications: Arc::clone(&handle.has_notifications),
@@ -361,10 +367,11 @@ impl Issues {
 
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         self.ledger.step_clock(step);
+        self.alerts.step_clock(step);
         self.call_detectors(None, |detector, _| detector.step_clock(step));
     }
 
-    /// Closes the alerts that were not sent again, and the issue for refused ones.
+    /// Closes the alerts that were not sent again, and updates the issues for refused ones.
     pub(super) fn check_alerts(&mut self, now: DateTime<Utc>) -> Effects {
         let mut effects = self.alerts.check(&mut self.ledger, now);
         if self.has_own(RefusalIssue::key()) {
@@ -376,6 +383,15 @@ impl Issues {
     /// Gives the senders time to repeat their alerts, because the router cannot receive any.
     pub(super) fn postpone_alerts(&mut self, now: DateTime<Utc>) {
         self.alerts.postpone(now);
+    }
+
+    pub(super) fn take_alert_timers(&mut self) -> AlertTimers {
+        AlertTimers { alerts: self.alerts.take_unsaved(), refusal_issue: std::mem::take(&mut self.refusal_issue) }
+    }
+
+    pub(super) fn resume_alerts(&mut self, before: AlertTimers) {
+        self.alerts.resume(before.alerts);
+        self.refusal_issue = before.refusal_issue;
     }
 
     /// Returns whether an issue about the router itself is open. `key` is without the shard.

@@ -49,10 +49,18 @@ struct Running {
     sink: Arc<dyn Sink>,
     task: AbortHandle,
     connection: watch::Receiver<Connection>,
+    /// The state of the connection before a reload.
+    former: Connection,
     /// When it last worked, or else when it started.
     worked_at: Instant,
     /// The last finding about it.
     reported: Option<Status>,
+}
+
+/// The state of a connection at a reload.
+pub(super) struct ListenerTimers {
+    connection: Connection,
+    worked_at: Instant,
 }
 
 #[derive(Clone)]
@@ -70,10 +78,14 @@ enum Status {
 }
 
 impl Running {
+    fn connection(&self) -> Connection {
+        self.connection.borrow().continuing(&self.former)
+    }
+
     /// Returns the issue and its condition if that has changed.
     fn check(&mut self) -> Option<(IssueKey, Condition)> {
         let name = &self.integration;
-        let connection = self.connection.borrow();
+        let connection = self.connection();
         let status = if connection.is_working() {
             self.worked_at = Instant::now();
             Status::Working
@@ -177,8 +189,25 @@ impl Listeners {
         let task = ListenerTask { key: key.clone(), listener, handle, clock, connection: sender };
         let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let task = self.tasks.spawn(task.run(self.lease.clone(), self.random.fork()));
-        self.running
-            .insert(key, Running { integration, sink, task, connection, worked_at: Instant::now(), reported: None });
+        let (former, worked_at) = (Connection::default(), Instant::now());
+        self.running.insert(key, Running { integration, sink, task, connection, former, worked_at, reported: None });
+    }
+
+    /// Returns the timers of the connection that an integration runs, if any.
+    pub(super) fn timers(&self, name: &Name) -> Option<ListenerTimers> {
+        let running = self.running.get(self.keys.get(name)?).filter(|running| running.integration == *name)?;
+        Some(ListenerTimers { connection: running.connection(), worked_at: running.worked_at })
+    }
+
+    /// Continues the timers of the connection that an integration ran before a reload.
+    pub(super) fn resume(&mut self, name: &Name, before: ListenerTimers) {
+        let running = self.keys.get(name).and_then(|key| self.running.get_mut(key));
+        let Some(running) = running.filter(|running| running.integration == *name) else { return };
+        // The pause between the two routers is no failure.
+        if !before.connection.is_working() {
+            running.worked_at = before.worked_at;
+        }
+        running.former = before.connection;
     }
 
     /// Returns the cause to close an issue with, if it is about a listener that no longer runs.

@@ -36,6 +36,7 @@ mod services;
 mod sources;
 mod start;
 mod storage;
+mod timers;
 
 use std::time::Duration;
 
@@ -62,6 +63,8 @@ pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
 pub(crate) use self::storage::StoreLocation;
 use self::storage::{Ended, LAST_SAVE, Settled, Storage, store_issue};
+use self::timers::NamedTimers;
+pub(crate) use self::timers::TimerSlot;
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input};
 use crate::lease::{LeaseWatch, STOPPED};
@@ -81,6 +84,9 @@ pub(crate) struct Engine {
     clocks: Clocks,
     lease: LeaseWatch,
     freezes: Freezes,
+    /// The timers from before a reload that no source or integration has claimed yet.
+    inherited: NamedTimers,
+    timer_slot: TimerSlot,
     /// Whether it keeps the issues that its configuration does not cover.
     is_takeover: bool,
     /// Whether the state ends with the process.
@@ -106,6 +112,9 @@ impl Engine {
             () = self.lease.clone().lost() => None,
             result = self.serve(channels, grace) => Some(result),
         };
+        if matches!(ended, Some(Ok(_))) {
+            self.leave_timers();
+        }
         // The stores can be opened again once nobody uses them.
         self.integrations.shut_down().await;
         self.listeners.shut_down().await;
@@ -380,6 +389,9 @@ impl Engine {
         }
         if self.additions.is_due(now) {
             self.finish_restore();
+        }
+        if !self.is_takeover {
+            self.inherited = NamedTimers::default();
         }
         self.storage.merge_unsaved(now);
         self.history.measure_usage(date);

@@ -120,12 +120,16 @@ impl Engine {
     /// Passes a change of the integrations or sources to the listeners and the sources.
     pub(super) fn follow_changes(&mut self) {
         let mut has_changed_listener = false;
-        for name in self.integrations.take_changed() {
-            has_changed_listener |= self.listeners.update(&name, self.integrations.get(&name));
-            self.issues.demand().set_selection(Some(name.clone()), self.integrations.metric_selection(&name));
-            has_changed_listener |= self.issues.has_own(listeners::issue_key(&name));
+        let changed = self.integrations.take_changed();
+        for name in &changed {
+            has_changed_listener |= self.listeners.update(name, self.integrations.get(name));
+            self.issues.demand().set_selection(Some(name.clone()), self.integrations.metric_selection(name));
+            has_changed_listener |= self.issues.has_own(listeners::issue_key(name));
         }
         self.listeners.start_and_stop();
+        for name in &changed {
+            self.resume_integration(name);
+        }
         if has_changed_listener {
             self.close_issues_of_former_listeners();
         }
@@ -145,7 +149,9 @@ impl Engine {
         tracing::debug!(source = %source.name, "added the source");
         self.issues.add_resources(&source.resources);
         let has_issue = self.issues.has_own(source.issue_key());
+        let name = source.name.clone();
         let number = self.sources.add(source, None, has_issue);
+        self.resume_source(&name);
         self.step(|engine| engine.sources.update_resting_of(number, &engine.issues));
         self.sources.start_one(number, self.issues.demand());
         Ok(())

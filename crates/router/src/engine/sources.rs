@@ -2,6 +2,7 @@
 
 mod late_polls;
 mod position;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -22,6 +23,7 @@ use tokio::time::Instant;
 
 use self::late_polls::{Delays, LatePolls, Load, Polls};
 use self::position::Position;
+pub(super) use self::timers::{PollTimers, SourceTimers};
 use super::effects::Effects;
 use super::error_text::source_error_text;
 use super::issues::Issues;
@@ -273,7 +275,7 @@ impl Sources {
     /// Records that a source was closed, because of an error or a retirement.
     pub(super) fn closed(&mut self, source: usize) {
         if let Some(source) = self.all.get_mut(&source) {
-            source.polls = None;
+            (source.opened_at, source.polls) = (None, None);
         }
     }
 
@@ -323,8 +325,9 @@ impl Sources {
 
     pub(super) fn opened(&mut self, source: usize, now: DateTime<Utc>) {
         if let Some(source) = self.all.get_mut(&source) {
-            source.opened_at = Some(now);
-            source.polls = Some(Polls::new(source.source.regular_polls()));
+            // Both are only set already if the source was open before a reload.
+            source.opened_at.get_or_insert(now);
+            source.polls = Some(Polls::new(source.source.regular_polls(), source.polls));
         }
     }
 
@@ -342,7 +345,6 @@ impl Sources {
         };
         let why = source_error_text(error);
         tracing::warn!(source = %source.name, why, "the source is unavailable; trying again with backoff");
-        source.opened_at = None;
         source.has_issue = true;
         let since = source.unavailable.as_ref().map_or(now, |(since, _)| *since);
         source.unavailable = Some((since, why.clone()));

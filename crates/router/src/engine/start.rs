@@ -39,6 +39,7 @@ use super::listeners::Listeners;
 use super::mutes::Mutes;
 use super::sources::Sources;
 use super::storage::Storage;
+use super::timers::NamedTimers;
 use crate::stores::{Stores, number_of};
 use crate::{Handle, RouterBuilder};
 
@@ -88,6 +89,8 @@ impl Engine {
             clocks,
             lease: parts.lease,
             freezes: Freezes::default(),
+            inherited: NamedTimers::default(),
+            timer_slot: parts.readings.timers.clone(),
             is_takeover: parts.is_takeover || additions.is_waiting(),
             additions,
             is_volatile: parts.is_volatile,
@@ -107,6 +110,7 @@ impl Engine {
         engine.storage.keep_log_issues(&effects.events);
         engine.apply(effects);
         engine.resume_issues();
+        engine.resume_timers(&parts.changed_integrations);
         Ok(engine)
     }
 

@@ -61,7 +61,7 @@ pub(super) struct Storage {
     outage: watch::Sender<Option<String>>,
     unsaved: Unsaved,
     /// Since when all stores work, while their issue is open.
-    well_since: Option<DateTime<Utc>>,
+    pub(super) well_since: Option<DateTime<Utc>>,
     /// The time of the last save without changes.
     checked_at: DateTime<Utc>,
     /// The end of the bulk log after the last write.

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::{Handle, Request, stopped};
 use crate::engine::Refusal;
-use crate::{ALERT_GROUP, Alert, AlertSettings, AlertStatus, RouterError, RouterErrorKind};
+use crate::{ALERT_GROUP, Alert, AlertSettings, AlertStatus, RefusedPosts, RouterError, RouterErrorKind};
 
 /// # Submit Prometheus alerts
 impl Handle {
@@ -37,6 +37,12 @@ impl Handle {
     /// When the router has stopped.
     pub async fn alerts(&self) -> Result<Vec<AlertStatus>, RouterError> {
         self.ask(Request::Alerts).await
+    }
+
+    /// Returns the list to which a server adds the senders that it refuses, for the issue `alerts-refused`.
+    #[doc(hidden)]
+    pub fn refused_posts(&self) -> &RefusedPosts {
+        &self.refused_posts
     }
 
     fn key_of(&self, alert: &Alert) -> IssueKey {

@@ -8,6 +8,7 @@ use tidegate_sink::SinkErrorKind;
 use tidegate_store::MemoryLog;
 
 use crate::mock_sink::{MockSink, Response};
+use crate::reloads::reload;
 use crate::world::{Running, World, integration, run, wait};
 
 /// An archive with room for a few lines, and a team that receives the alerts.
@@ -90,6 +91,19 @@ async fn a_restart_keeps_the_issue_open() {
     wait(890).await;
     assert_eq!(issue(&router).await.map(|issue| issue.episode), Some(before.episode));
     wait(20).await;
+    assert_eq!(issue(&router).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reload_does_not_delay_the_close() {
+    let setup = Setup::new(Response::Late(Duration::from_secs(20)));
+    let router = setup.overflow().await;
+    setup.archive.always(Response::Accept);
+    wait(600).await;
+    let router = reload(router, setup.router(Policy::new())).await;
+    wait(280).await;
+    assert!(issue(&router).await.is_some());
+    wait(30).await;
     assert_eq!(issue(&router).await, None);
 }
 

@@ -8,10 +8,12 @@ use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use tidegate_base::exhaustion::Exhaustion;
 use tidegate_event::{Cursor, Event, Resource, Severity};
+use tidegate_router::RouterBuilder;
 use tidegate_source::{Intake, PollIntervals, Source, SourceError};
 use tokio::sync::watch;
 
 use crate::measuring::Received;
+use crate::reloads::reload;
 use crate::slow_sources::gossip;
 use crate::world::{Running, World, run, wait};
 
@@ -49,8 +51,11 @@ impl Source for Polled {
 
 impl Polled {
     async fn run(&self, received: &Received) -> Running {
-        let cluster = Resource::new().with_cluster("orders");
-        run(received.router(&self.world).with_polled_source(self.clone(), [cluster])).await
+        run(self.router(received)).await
+    }
+
+    fn router(&self, received: &Received) -> RouterBuilder {
+        received.router(&self.world).with_polled_source(self.clone(), [Resource::new().with_cluster("orders")])
     }
 }
 
@@ -81,5 +86,18 @@ async fn one_critical_issue_lasts_as_long_as_the_lack_also_across_a_restart() {
     source.is_exhausted.send_replace(false);
     wait(75).await;
     assert_eq!(received.changes(), ["+source-unavailable", "-source-unavailable"]);
+
+    // In the same test, because the exhaustion is a state of the whole process.
+    let mut router = router;
+    for (is_exhausted, reloads) in [(true, 8), (false, 4)] {
+        source.is_exhausted.send_replace(is_exhausted);
+        for _ in 0..reloads {
+            router = reload(router, source.router(&received)).await;
+            wait(20).await;
+        }
+        let is_open =
+            router.handle.snapshot().await.expect("the router runs").issues.iter().any(|it| !it.waits_to_close());
+        assert_eq!(is_open, is_exhausted);
+    }
     router.stop().await;
 }

@@ -20,7 +20,7 @@ const LONGEST_WAIT: Duration = Duration::from_mins(1);
 const LONGEST_PAGE_WAIT: Duration = Duration::from_mins(15);
 
 /// The entries whose last attempt was rejected.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Rejections {
     all: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
@@ -29,7 +29,7 @@ pub(super) struct Rejections {
     letters: BTreeMap<usize, KeptPage>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct KeptPage {
     letter: DeliveryId,
     waits: u32,
@@ -37,7 +37,7 @@ struct KeptPage {
     next_call: Ticket,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Rejection {
     is_next_plain: bool,
     /// The number of events that were accepted or under way before its first rejection.
@@ -118,6 +118,13 @@ impl Rejections {
         let steps = u32::try_from(self.waiting.len() + rejection.waits).unwrap_or(u32::MAX);
         rejection.waits += 1;
         AfterRejection::Wait(WAIT.saturating_mul(steps).min(LONGEST_WAIT))
+    }
+
+    /// Takes the rejections of the entry `former` from `before` a reload, for the same subject in `entry`.
+    pub(super) fn resume(&mut self, entry: usize, before: &mut Self, former: usize) {
+        self.all.extend(before.all.remove(&former).map(|rejection| (entry, rejection)));
+        self.waiting.extend(before.waiting.contains(&former).then_some(entry));
+        self.letters.extend(before.letters.remove(&former).map(|page| (entry, page)));
     }
 
     /// Returns whether the entry had a rejection.

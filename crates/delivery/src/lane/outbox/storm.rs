@@ -24,6 +24,17 @@ pub(super) struct Storm {
 }
 
 impl Storm {
+    /// Returns a copy of the recent sends, without the digest.
+    pub(super) fn sends(&self) -> Self {
+        Self { sent: self.sent.clone(), promoted: self.promoted.clone(), ..Self::default() }
+    }
+
+    /// Counts the sends from `before` a reload. `step` is how far their clock was behind.
+    pub(super) fn resume(&mut self, before: Self, step: TimeDelta) {
+        self.sent = before.sent.into_iter().map(|(at, rank)| (at + step, rank)).collect();
+        self.promoted = before.promoted.into_iter().map(|at| at + step).collect();
+    }
+
     fn expire(&mut self, now: DateTime<Utc>) {
         let is_old = |at: DateTime<Utc>| (now - at).abs() >= TimeDelta::minutes(1);
         while self.sent.pop_front_if(|(at, _)| is_old(*at)).is_some() {}

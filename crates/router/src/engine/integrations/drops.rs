@@ -37,6 +37,10 @@ impl Drops {
         Some(Self { count: earlier + count as f64, since, last: now, is_ongoing: true })
     }
 
+    pub(super) fn shifted(self, step: TimeDelta) -> Self {
+        Self { since: self.since + step, last: self.last + step, ..self }
+    }
+
     pub(super) fn cause(&self) -> String {
         format!("Log lines or samples that were dropped before delivery: up to {:.0}.", self.count)
     }

@@ -15,7 +15,7 @@ use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
 pub(super) struct SinkIssue {
     /// The last finding; `None` before the first check.
     reported: Option<Report>,
-    drops: Option<Drops>,
+    pub(super) drops: Option<Drops>,
     /// The lane's count of lost events at the last check.
     lost: u64,
 }
@@ -34,9 +34,11 @@ impl SinkIssue {
     pub(super) fn restore<'a>(&mut self, open: impl FnOnce() -> Option<&'a IssueEvent>, now: DateTime<Utc>) {
         if self.reported.is_none() {
             let open = open();
-            self.drops = open.filter(|issue| !issue.waits_to_close()).and_then(|issue| Drops::of_issue(issue, now));
+            let saved = open.filter(|issue| !issue.waits_to_close()).and_then(|issue| Drops::of_issue(issue, now));
+            // After a reload, it has the drops with their exact times.
+            self.drops = self.drops.or(saved);
             let other = if open.is_some() { Report::WasUnavailable } else { Report::Working };
-            self.reported = Some(self.drops.map_or(other, Report::Dropping));
+            self.reported = Some(saved.and(self.drops).map_or(other, Report::Dropping));
         }
     }
 }

@@ -1,7 +1,10 @@
 //! Opens and closes the issues for alerts of other programs.
 
+mod addresses;
 mod limits;
 mod record;
+mod refusals;
+mod reload;
 mod senders;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,13 +17,15 @@ use tidegate_event::internal::{SteadyTimes, set_steady_times, steady_times};
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
 use tidegate_store::{StateStore, StoreError};
 
+use self::addresses::Addresses;
 pub(crate) use self::limits::{Limit, Refusal, size};
 use self::limits::{MAX_ALERTS, MAX_BYTES, MAX_GROWN_BYTES, shorten};
 use self::record::{ALERTS, AlertRecord};
+pub(super) use self::reload::Unsaved;
 use self::senders::{SenderId, Senders};
 use crate::alert::cause;
 use crate::engine::effects::Effects;
-use crate::{Alert, AlertSettings, AlertStatus};
+use crate::{Alert, AlertSettings, AlertStatus, RefusedPosts};
 
 /// How long an alert is recognised after its end. Prometheus repeats a resolved alert for 15 minutes.
 const REMEMBERED: TimeDelta = TimeDelta::hours(1);
@@ -56,6 +61,8 @@ pub(super) struct Alerts {
     freeze: Option<Freeze>,
     /// The unknown values of the label `severity` that were logged.
     unknown_severities: BTreeSet<Name>,
+    addresses: Addresses,
+    refused_posts: RefusedPosts,
 }
 
 struct OpenAlert {
@@ -70,6 +77,8 @@ struct OpenAlert {
     resolved_by_one: Option<DateTime<Utc>>,
     /// The time of its last saved report, until a sender repeats it after a restore.
     unconfirmed_since: Option<DateTime<Utc>>,
+    /// When it would have expired if its sender had not been refused.
+    held_since: Option<DateTime<Utc>>,
 }
 
 /// The reason for a close.
@@ -104,7 +113,7 @@ struct Report<'a> {
 }
 
 impl Alerts {
-    pub(super) fn new(settings: AlertSettings, may_be_restored: bool) -> Self {
+    pub(super) fn new(settings: AlertSettings, may_be_restored: bool, refused_posts: RefusedPosts) -> Self {
         Self {
             settings,
             may_be_restored,
@@ -117,6 +126,8 @@ impl Alerts {
             called_at: DateTime::UNIX_EPOCH,
             freeze: None,
             unknown_severities: BTreeSet::new(),
+            addresses: Addresses::default(),
+            refused_posts,
         }
     }
 
@@ -138,6 +149,7 @@ impl Alerts {
                 self.add_open(OpenAlert { unconfirmed_since, ..OpenAlert::new(issue.key.clone(), record) });
             }
         }
+        self.addresses = Addresses::load(state, ledger, now).await?;
         self.forgotten = now - REMEMBERED;
         self.rewind(now);
         Ok(())
@@ -170,10 +182,7 @@ impl Alerts {
     /// Gives the senders time to repeat their alerts, after the router could not receive any.
     pub(super) fn postpone(&mut self, now: DateTime<Utc>) {
         let earliest = later(now, self.settings.resolve_timeout);
-        for OpenAlert { record, .. } in self.open.values_mut() {
-            record.ends_at = record.ends_at.max(earliest);
-            record.senders.postpone(earliest);
-        }
+        self.open.values_mut().for_each(|open| open.record.postpone(earliest));
         self.called_at = now;
     }
 
@@ -189,6 +198,7 @@ impl Alerts {
         let timeout = later(now, self.settings.resolve_timeout);
         let delayed_from = self.freeze.map(|freeze| freeze.from);
         let mut effects = Effects::default();
+        self.accept_senders(alerts, now, &mut effects);
         let mut refused: Option<Refusal> = None;
         for (key, alert) in alerts {
             let ends_at = time::truncate(alert.ends_at.unwrap_or(timeout));
@@ -211,8 +221,13 @@ impl Alerts {
     pub(super) fn check(&mut self, ledger: &mut Ledger, now: DateTime<Utc>) -> Effects {
         self.detect_freeze(now);
         let mut effects = Effects::default();
+        self.take_refusals(now, &mut effects);
+        self.addresses.check(now, &mut effects);
         while let Some((_, key)) = pop_until(&mut self.checks, now) {
             let Some(open) = self.open.get_mut(&key) else { continue };
+            if open.record.ends_at <= now {
+                open.hold_if_refused(&mut self.addresses, now, later(now, self.settings.resolve_timeout));
+            }
             if open.record.ends_at > now {
                 open.check_at = open.record.ends_at;
                 self.checks.insert((open.check_at, key));
@@ -243,12 +258,16 @@ impl Alerts {
             }
         }
         self.postpone(now);
+        self.schedule_checks();
+        self.ends = self.ended.iter().map(|(id, record)| (record.ends_at, id.clone())).collect();
+    }
+
+    fn schedule_checks(&mut self) {
         self.checks.clear();
         for open in self.open.values_mut() {
             open.check_at = open.record.ends_at;
             self.checks.insert((open.check_at, open.key.clone()));
         }
-        self.ends = self.ended.iter().map(|(id, record)| (record.ends_at, id.clone())).collect();
     }
 
     /// Detects a freeze of the process, or a step of the clock.
@@ -413,6 +432,7 @@ impl OpenAlert {
             is_rendered: false,
             resolved_by_one: None,
             unconfirmed_since: None,
+            held_since: None,
         }
     }
 
@@ -444,7 +464,7 @@ impl OpenAlert {
         let has_lost_sender = record.senders.expire(report.now);
         record.starts_at = record.starts_at.min(report.starts_at);
         record.updated_at = report.now;
-        self.resolved_by_one = None;
+        (self.resolved_by_one, self.held_since) = (None, None);
         // A restart extends all alerts to the timeout, so the usual repetition needs no write.
         has_new_sender || has_lost_sender || report.ends_at.max(record.ends_at) > report.timeout
     }

@@ -1,4 +1,4 @@
-//! The issue for new alerts that are refused.
+//! The issue for new alerts that are refused at a capacity limit.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, IssueDetails};
@@ -8,7 +8,7 @@ use super::alerts::Limit;
 use crate::ALERTS_REFUSED;
 
 /// The time without a refusal until the issue closes. Prometheus sends a firing alert about every minute.
-const STEADY: TimeDelta = TimeDelta::minutes(5);
+pub(super) const STEADY: TimeDelta = TimeDelta::minutes(5);
 const REMEDY: &str = "Find the rule with the most alerts, and correct or remove it. A silence does not make room.";
 
 /// When a new alert was last refused.

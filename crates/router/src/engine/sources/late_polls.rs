@@ -60,7 +60,7 @@ pub(super) enum Shortage {
 }
 
 /// Measures the load of the runtime between two checks.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Load {
     /// The time of the last check, and the busy time of an average thread until then.
     last: Option<(Instant, Duration)>,
@@ -92,10 +92,17 @@ pub(super) fn key() -> IssueKey {
 }
 
 impl Polls {
-    /// Starts with polls that are due now.
-    pub(super) fn new(intervals: PollIntervals) -> Self {
-        let poll = |interval| Poll { interval, due_at: Some(Instant::now()) };
-        Self { gossip: intervals.gossip.map(poll), samples: intervals.samples.map(poll) }
+    /// Starts with polls that are due now, unless they were overdue `before` a reload.
+    pub(super) fn new(intervals: PollIntervals, before: Option<Self>) -> Self {
+        let now = Instant::now();
+        let poll = |interval: Option<Duration>, before: Option<Poll>| {
+            let due_at = before.and_then(|poll| poll.due_at).map_or(now, |due_at| due_at.min(now));
+            interval.map(|interval| Poll { interval, due_at: Some(due_at) })
+        };
+        Self {
+            gossip: poll(intervals.gossip, before.and_then(|polls| polls.gossip)),
+            samples: poll(intervals.samples, before.and_then(|polls| polls.samples)),
+        }
     }
 
     pub(super) fn add_intake(&mut self, signals: &[Signal]) {

@@ -56,6 +56,12 @@ impl AlertRecord {
         }
     }
 
+    /// Lets the alert not expire before `earliest`.
+    pub(super) fn postpone(&mut self, earliest: DateTime<Utc>) {
+        self.ends_at = self.ends_at.max(earliest);
+        self.senders.postpone(earliest);
+    }
+
     /// Returns whether an alert with these times belongs to an earlier occurrence.
     pub(super) fn supersedes(&self, starts_at: DateTime<Utc>, ends_at: DateTime<Utc>) -> bool {
         let is_resolved = self.resolved_at.is_some_and(|resolved| starts_at < resolved && ends_at <= resolved);

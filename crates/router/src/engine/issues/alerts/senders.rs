@@ -1,5 +1,7 @@
 //! The servers that report one alert, such as the two Prometheus of a pair.
 
+use std::net::IpAddr;
+
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::address::Address;
@@ -18,12 +20,17 @@ pub(super) struct SenderId<'a> {
     /// The host and port of `generatorURL`; empty without one.
     host: &'a str,
     starts_at: Option<DateTime<Utc>>,
+    /// It is no part of the identity, because a server can change its address.
+    address: Option<IpAddr>,
 }
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Sender {
     host: Box<str>,
     starts_at: Option<DateTime<Utc>>,
+    /// The address from which it has last posted the alert.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    address: Option<IpAddr>,
     state: State,
     /// The end that it has reported.
     #[serde(with = "time")]
@@ -51,7 +58,11 @@ impl<'a> SenderId<'a> {
     pub(super) fn of(alert: &'a Alert) -> Self {
         let url = alert.annotations.value(Link::SOURCE).map_or("", |url| url);
         let host = Address::split(url).map(Address::host).filter(|host| host.len() <= LONGEST_HOST);
-        Self { host: host.unwrap_or_default(), starts_at: alert.starts_at.map(time::truncate) }
+        Self {
+            host: host.unwrap_or_default(),
+            starts_at: alert.starts_at.map(time::truncate),
+            address: alert.posted_from,
+        }
     }
 }
 
@@ -73,6 +84,11 @@ impl Senders {
     /// Returns the senders that still report the alert.
     pub(super) fn firing(&self) -> impl Iterator<Item = &Sender> {
         self.0.iter().filter(|sender| sender.state == State::Firing)
+    }
+
+    /// Returns the addresses of the senders that still report the alert.
+    pub(super) fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        self.firing().filter_map(|sender| sender.address)
     }
 
     /// Returns when the last sender's report expires; `None` if all have resolved the alert.
@@ -102,7 +118,8 @@ impl Senders {
         if let Some(sender) = self.0.iter_mut().find(|sender| sender.is(id)) {
             sender.ends_at = ends_at;
             sender.expires_at = expires_at;
-            return std::mem::replace(&mut sender.state, State::Firing) != State::Firing;
+            let has_moved = id.address.is_some_and(|address| sender.address.replace(address) != Some(address));
+            return std::mem::replace(&mut sender.state, State::Firing) != State::Firing || has_moved;
         }
         for sender in self.0.iter_mut().filter(|sender| *sender.host == *id.host && sender.state == State::Firing) {
             sender.state = State::Replaced;
@@ -116,6 +133,7 @@ impl Senders {
         self.0.push(Sender {
             host: id.host.into(),
             starts_at: id.starts_at,
+            address: id.address,
             state: State::Firing,
             ends_at,
             expires_at,

@@ -1,13 +1,14 @@
 //! A reload without a change moves no open, close, escalation or heartbeat by more than one poll.
 //!
+//! A reload retries a failing service, listener or source at once. So the promise does not cover the attempts during a failure,
+//! nor the time at which the router notices its end.
+//!
 //! `crates/simulated/tests/suite/reloads.rs` checks this for each built-in detector, and also checks restarts. The agent's
 //! suite has a test for the timer of the heartbeat.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_base::Random;
-use tidegate_event::Severity;
-use tidegate_sink::SinkErrorKind;
 
 use super::{KnownFault, Promise, Violation, outline};
 use crate::simulation::clock::Round;
@@ -19,7 +20,7 @@ use crate::simulation::search::pick;
 
 #[test]
 fn reload_moves_nothing_by_more_than_a_poll() {
-    Promise { schedule, violations, known_faults: &[QUIET_TIME, EXPIRY, FAILING_SERVICE, FAILING_LISTENER] }.check();
+    Promise { schedule, violations, known_faults: &[QUIET_TIME, OWN_STEP] }.check();
 }
 
 /// Returns a schedule for one chat, with a reload each minute after `steps`.
@@ -33,22 +34,14 @@ const QUIET_TIME: KnownFault = KnownFault {
     example: || with_reloads(&[Step::Node(0, NodeChange::Crash), Step::Wait(1), Step::Node(0, NodeChange::Start)]),
 };
 
-const EXPIRY: KnownFault = KnownFault {
-    situation: "a reload postpones the expiry of a Prometheus alert",
-    example: || with_reloads(&[Step::Fire(("Slow", "a")), Step::Abandon(("Slow", "a"))]),
-};
-
-const FAILING_SERVICE: KnownFault = KnownFault {
-    situation: "a reload forgets that a service fails, which moves `sink-unavailable`, its escalation and the heartbeat",
+const OWN_STEP: KnownFault = KnownFault {
+    situation: "a failing integration with `escalate_after` shortens the escalation of its `sink-unavailable` only at a reload",
     example: || {
-        let fails = Step::Behave(0, Behaviour::Fail(SinkErrorKind::Unreachable));
-        with_reloads(&[fails, Step::Raise(("backup", "a"), Some(Severity::Warning))])
+        let destinations =
+            [0, 8, 24].map(|escalate_after| Destination { escalate_after, ..Destination::new(ServiceKind::Chat) });
+        let fails = [Step::Behave(1, Behaviour::RejectAll), Step::Fire(("Slow", "a"))];
+        Schedule::new(&destinations, &[&fails[..], &[Step::Wait(20), Step::Reload, Step::Wait(3)]].concat())
     },
-};
-
-const FAILING_LISTENER: KnownFault = KnownFault {
-    situation: "a reload begins the two minutes again after which `listener-unavailable` opens, and moves its close",
-    example: || with_reloads(&[Step::ListenerFails(0, true)]),
 };
 
 /// Something whose time a reload must keep. A number is the index of a destination.
@@ -59,6 +52,68 @@ enum Milestone {
     /// The first attempt to send an episode, on its own or in a group.
     Sent(usize, String),
     CanDeliver(usize, bool),
+}
+
+impl Milestone {
+    fn kind(&self) -> Option<&str> {
+        match self {
+            Self::Opened(name) | Self::Closed(name) | Self::Sent(_, name) => name.split(' ').next(),
+            Self::CanDeliver(..) => None,
+        }
+    }
+}
+
+/// The failures in a run, after which the time of a retry matters.
+#[derive(Default)]
+struct Failures {
+    /// The round in which each service has begun to fail.
+    services: BTreeMap<usize, Round>,
+    /// The first round in which a failing service has changed its behaviour.
+    service_changed: Option<Round>,
+    /// The first round in which a failing listener has recovered.
+    listener_recovered: Option<Round>,
+    /// The same for the source.
+    source_recovered: Option<Round>,
+}
+
+impl Failures {
+    fn of(entries: &[Entry], destinations: usize) -> Self {
+        let (mut failures, mut listeners) = (Self::default(), BTreeSet::new());
+        let mut has_failed_source = false;
+        for Entry { round, fact } in entries {
+            match *fact {
+                Fact::Step(Step::Behave(to, _)) if failures.services.contains_key(&(to % destinations)) => {
+                    failures.service_changed.get_or_insert(*round);
+                }
+                Fact::Step(Step::Behave(to, Behaviour::Fail(_))) => {
+                    _ = failures.services.insert(to % destinations, *round)
+                }
+                Fact::Step(Step::ListenerFails(to, true)) => _ = listeners.insert(to % destinations),
+                Fact::Step(Step::ListenerFails(to, false)) if listeners.contains(&(to % destinations)) => {
+                    failures.listener_recovered.get_or_insert(*round);
+                }
+                Fact::Step(Step::SourceFails(true)) => has_failed_source = true,
+                Fact::Step(Step::SourceFails(false)) if has_failed_source => {
+                    _ = failures.source_recovered.get_or_insert(*round)
+                }
+                _ => {}
+            }
+        }
+        failures
+    }
+
+    fn depends_on_retries(&self, round: Round, milestone: &Milestone) -> bool {
+        let has_passed = |start: Option<Round>| start.is_some_and(|start| start <= round);
+        match (milestone, milestone.kind()) {
+            (Milestone::Sent(to, _), _) if has_passed(self.services.get(to).copied()) => true,
+            (_, Some("listener-unavailable")) if has_passed(self.listener_recovered) => true,
+            (_, Some("source-unavailable")) if has_passed(self.source_recovered) => true,
+            (Milestone::Sent(..) | Milestone::CanDeliver(..), _) | (_, Some("sink-unavailable")) => {
+                has_passed(self.service_changed)
+            }
+            (Milestone::Opened(_) | Milestone::Closed(_), _) => false,
+        }
+    }
 }
 
 /// Returns a schedule with reloads at a regular interval.
@@ -90,34 +145,26 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
     let [with, without] = [schedule, &steady].map(play);
     let end = schedule.rounds();
     let [found, expected] = [&with, &without].map(|entries| milestones(entries));
+    let failures = Failures::of(&without, schedule.destinations.len());
     let mut moved = Vec::new();
     for (all, others, run) in [(&expected, &found, "without"), (&found, &expected, "with")] {
         for (round, milestone) in all.iter().filter(|(round, _)| round + POLL <= end) {
-            if !others.iter().any(|(other_round, other)| other == milestone && other_round.abs_diff(*round) <= POLL) {
+            if !failures.depends_on_retries(*round, milestone)
+                && !others.iter().any(|(other_round, other)| other == milestone && other_round.abs_diff(*round) <= POLL)
+            {
                 moved.push((*round, milestone, run));
             }
         }
     }
     // The later differences may follow from the first.
     let Some((round, milestone, run)) = moved.into_iter().min() else { return Vec::new() };
-    let has_step = |is_wanted: fn(Step) -> bool| {
-        let mut earlier = without.iter().take_while(|entry| entry.round <= round);
-        earlier.any(|entry| matches!(entry.fact, Fact::Step(step) if is_wanted(step)))
+    let has_earlier_delay = |to: usize| {
+        let delay = schedule.destinations[to].escalate_after;
+        schedule.destinations.iter().any(|other| (1..delay).contains(&other.escalate_after))
     };
-    let has_failing_service = has_step(|step| matches!(step, Step::Behave(_, it) if it != Behaviour::Accept));
-    let has_failing_listener = has_step(|step| matches!(step, Step::ListenerFails(_, true)));
-    let has_abandoned_alert = has_step(|step| matches!(step, Step::Abandon(_)));
-    let kind = match milestone {
-        Milestone::Opened(name) | Milestone::Closed(name) | Milestone::Sent(_, name) => name.split(' ').next(),
-        Milestone::CanDeliver(..) => None,
-    };
-    let fault = match (milestone, kind) {
+    let fault = match (milestone, milestone.kind()) {
+        (Milestone::Sent(to, _), Some("sink-unavailable")) if run == "with" && has_earlier_delay(*to) => &OWN_STEP,
         (Milestone::Closed(_), Some("node-fatal" | "log-truncation")) if run == "without" => &QUIET_TIME,
-        (Milestone::Opened(_) | Milestone::Closed(_), Some("Slow")) if has_abandoned_alert => &EXPIRY,
-        (_, Some("listener-unavailable")) if has_failing_listener => &FAILING_LISTENER,
-        (Milestone::CanDeliver(..) | Milestone::Sent(..), _) | (_, Some("sink-unavailable")) if has_failing_service => {
-            &FAILING_SERVICE
-        }
         _ => {
             let runs = [&with, &without].map(|entries| outline(entries)).join("\n");
             return vec![Violation::New(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))];

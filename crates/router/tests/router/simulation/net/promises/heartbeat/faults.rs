@@ -12,7 +12,7 @@ use crate::simulation::net::journal::{Answer, Call, Entry, Fact, kind, needs_att
 use crate::simulation::net::promises::KnownFault;
 use crate::simulation::net::schedule::Behaviour::{Fail, RejectAll, RejectKind};
 use crate::simulation::net::schedule::Response::{Acknowledge, Mute};
-use crate::simulation::net::schedule::Step::{Behave, Click, NewKey, Raise, Reload, Restart, Wait};
+use crate::simulation::net::schedule::Step::{Behave, Click, NewKey, Raise, Restart, Wait};
 use crate::simulation::net::schedule::{Destination, MUTE, Schedule, ServiceKind, Step};
 
 pub(super) const KNOWN_FAULTS: &[KnownFault] =
@@ -52,7 +52,10 @@ const FORGOTTEN_ALERT: KnownFault = KnownFault {
     situation: "an accepted alert counts only if the same run of the router has tried the rejected one before and after it",
     example: || {
         let rejects_both = [Behave(0, RejectAll), BACKUP, Raise(("lag", "a"), Some(Critical))];
-        Schedule::new(&[CHAT], &[&rejects_both[..], &[Behave(0, RejectKind("backup")), Reload]].concat())
+        Schedule::new(
+            &[CHAT],
+            &[&rejects_both[..], &[Behave(0, RejectKind("backup")), Restart { downtime: 0, restore: 0 }]].concat(),
+        )
     },
 };
 
@@ -108,7 +111,7 @@ impl Excuses {
     pub(super) fn observe(&mut self, Entry { round, fact }: &Entry, rule: &Rule) {
         match fact {
             Fact::Call(_, call) => self.call(call, *round, rule),
-            Fact::Step(Reload | Restart { .. }) => {
+            Fact::Step(Restart { .. }) => {
                 self.faults.extend(self.not_retried.iter().map(|episode| (*episode, &FORGOTTEN_ALERT)));
                 self.not_resumed = rule.rejected.keys().copied().collect();
             }

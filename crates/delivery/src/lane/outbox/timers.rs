@@ -1,0 +1,75 @@
+//! Passes the failed attempts and the recent sends of an outbox to its successor after a reload. The state has neither.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::EpisodeId;
+
+use super::Outbox;
+use super::entry::Entry;
+use super::rejections::Rejections;
+use super::storm::Storm;
+use crate::lane::{Subject, Ticket};
+
+/// The failed attempts and the recent sends of an alert lane.
+#[derive(Debug)]
+pub struct LaneTimers {
+    storm: Storm,
+    failed: Vec<Failed>,
+    rejections: Rejections,
+    next_ticket: u64,
+    last_accepted: Option<Ticket>,
+}
+
+/// An entry whose last attempt has failed or was rejected.
+#[derive(Debug)]
+struct Failed {
+    id: usize,
+    subject: Subject,
+    failures: u32,
+    /// The end of the wait after a rejection. After a failure, the reload ends the wait.
+    not_before: Option<DateTime<Utc>>,
+    rejected_at: Vec<(EpisodeId, DateTime<Utc>)>,
+}
+
+impl Outbox {
+    pub(in crate::lane) fn timers(&self) -> LaneTimers {
+        let failed = |(id, entry): (usize, &Entry)| {
+            let rejected_at: Vec<_> = entry.episodes.iter().filter_map(|it| Some((it.id, it.rejected_at?))).collect();
+            let is_waiting = self.rejections.is_waiting(id);
+            (entry.failures > 0 || is_waiting || !rejected_at.is_empty()).then(|| Failed {
+                id,
+                subject: entry.subject.clone(),
+                failures: entry.failures,
+                not_before: if is_waiting { entry.not_before } else { None },
+                rejected_at,
+            })
+        };
+        LaneTimers {
+            storm: self.storm.sends(),
+            failed: self.entries.iter().filter_map(failed).collect(),
+            rejections: self.rejections.clone(),
+            next_ticket: self.next_ticket,
+            last_accepted: self.last_accepted,
+        }
+    }
+
+    /// Continues the timers from `before` a reload. `step` is how far their clock was behind.
+    pub(in crate::lane) fn resume(&mut self, mut before: LaneTimers, step: TimeDelta, now: DateTime<Utc>) {
+        self.storm.resume(before.storm, step);
+        // The rejections refer to the calls by their numbers.
+        self.next_ticket = self.next_ticket.max(before.next_ticket);
+        self.last_accepted = before.last_accepted;
+        for failed in before.failed {
+            let Some(&id) = self.index.get(&failed.subject) else { continue };
+            self.rejections.resume(id, &mut before.rejections, failed.id);
+            let entry = &mut self.entries[id];
+            (entry.failures, entry.not_before) = (failed.failures, failed.not_before.map(|at| at + step));
+            for (episode, at) in failed.rejected_at {
+                if let Some(episode) = entry.episode_mut(episode) {
+                    episode.rejected_at = Some(at + step);
+                }
+            }
+            self.report_progress(id);
+            self.schedule(id, now);
+        }
+    }
+}
