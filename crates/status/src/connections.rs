@@ -17,6 +17,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use tidegate_router::{RefusalCause, RefusedPosts};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -24,6 +25,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Tls;
+use crate::opening::Opening;
 
 /// The maximum number of open connections. Each takes a file descriptor, and the sources, stores and integrations need
 /// the others.
@@ -40,6 +42,8 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 pub(crate) struct Connections {
     service: Router,
     tls: Option<Tls>,
+    /// The list for the senders of alerts that are refused for TLS; `None` if the server accepts no alerts.
+    refused: Option<RefusedPosts>,
     open: Vec<Connection>,
     tasks: JoinSet<()>,
     /// Dropped to end the connections after their current requests.
@@ -89,11 +93,11 @@ pub(crate) fn keep(head: &Parts) {
 }
 
 impl Connections {
-    pub(crate) fn new(mut service: Router, tls: Option<Tls>) -> Self {
+    pub(crate) fn new(mut service: Router, tls: Option<Tls>, refused: Option<RefusedPosts>) -> Self {
         if tls.is_some() {
             service = service.layer(Extension(Encrypted));
         }
-        Self { service, tls, open: Vec::new(), tasks: JoinSet::new(), running: watch::Sender::new(()) }
+        Self { service, tls, refused, open: Vec::new(), tasks: JoinSet::new(), running: watch::Sender::new(()) }
     }
 
     /// Serves the connections of `listener` for ever.
@@ -145,16 +149,21 @@ impl Connections {
         idle_since.set(Some(Instant::now()));
         let mut running = self.running.subscribe();
         let service = self.service.clone();
-        let tls = self.tls.clone();
+        let (tls, refused) = (self.tls.clone(), self.refused.clone());
         let idle = idle_since.clone();
         let task = self.tasks.spawn(async move {
-            let Some(tls) = tls else { return serve(Box::new(stream), peer, service, idle, running).await };
+            let report = |cause: Option<RefusalCause>| {
+                if let Some((refused, cause)) = refused.as_ref().zip(cause) {
+                    refused.add(peer.ip(), cause);
+                }
+            };
             let stream = tokio::select! {
-                stream = tls.accept(stream) => stream,
+                biased;
+                stream = open(stream, tls, report) => stream,
                 _ = running.changed() => None,
             };
             if let Some(stream) = stream {
-                serve(Box::new(stream), peer, service, idle, running).await;
+                serve(stream, peer, service, idle, running).await;
             }
         });
         self.open.push(Connection { task, idle_since });
@@ -172,6 +181,15 @@ impl Connections {
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
+
+/// Waits for the first bytes of a connection, and performs its handshake. `None`: it has failed.
+async fn open(stream: TcpStream, tls: Option<Tls>, report: impl Fn(Option<RefusalCause>)) -> Option<Box<dyn Stream>> {
+    if let Some(tls) = tls {
+        return Some(Box::new(tls.accept(stream, report).await?));
+    }
+    report(timeout(IDLE_TIMEOUT, Opening::peek(&stream)).await.ok()?.ok()?.refusal_without_tls());
+    Some(Box::new(stream))
+}
 
 async fn serve(
     stream: Box<dyn Stream>,

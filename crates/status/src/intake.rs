@@ -20,7 +20,7 @@ use crate::{Notifications, health};
 use acknowledged::{Acknowledged, Known, Summary};
 pub(crate) use body::read as read_body;
 pub(crate) use fields::quoted;
-pub(crate) use gate::Gate;
+pub(crate) use gate::{Gate, Permit};
 use parse::{ParsedBody, ParsedNotification};
 
 mod acknowledged;

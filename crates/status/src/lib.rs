@@ -132,6 +132,7 @@ mod manual;
 mod metrics;
 mod monitor;
 mod notifications;
+mod opening;
 mod page;
 mod peers;
 mod proxy;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_base::Secret;
 use tidegate_event::time;
 use tidegate_http::tls;
+use tidegate_router::RefusedPosts;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -39,6 +40,8 @@ struct Shared {
     position: watch::Sender<Position>,
     agents: watch::Sender<Vec<AgentStatus>>,
     alerts: KeptAlerts,
+    /// The senders that this agent has refused as a standby, until the active agent has them.
+    refused_posts: RefusedPosts,
     callers: Mutex<BTreeSet<String>>,
 }
 
@@ -123,6 +126,7 @@ impl Peers {
             position: watch::Sender::new(Position::Standby(None)),
             agents: watch::Sender::default(),
             alerts: KeptAlerts::default(),
+            refused_posts: RefusedPosts::default(),
             callers: Mutex::default(),
         })))
     }
@@ -217,6 +221,10 @@ impl Peers {
 
     pub(crate) fn alerts(&self) -> &KeptAlerts {
         &self.0.alerts
+    }
+
+    pub(crate) fn refused_posts(&self) -> &RefusedPosts {
+        &self.0.refused_posts
     }
 }
 

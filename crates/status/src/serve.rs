@@ -218,11 +218,13 @@ impl Server {
             Self::Status(status) => {
                 let (tls, peers) = (status.tls.clone(), status.peers.clone());
                 let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
-                Connections::new(with_peers(proxy::with_sub_path(status.into_routes(), external_url), peers), tls)
+                let refused = status.accepts_alerts.then(|| status.handle.refused_posts().clone());
+                let service = with_peers(proxy::with_sub_path(status.into_routes(), external_url), peers);
+                Connections::new(service, tls, refused)
             }
             Self::Standby(standby) => {
-                let tls = standby.tls.clone();
-                Connections::new(standby.into_service(), tls)
+                let (tls, refused) = (standby.tls.clone(), standby.peers.refused_posts().clone());
+                Connections::new(standby.into_service(), tls, Some(refused))
             }
         }
     }
@@ -236,7 +238,10 @@ impl Server {
                 let submit = |alerts| relay::submit(peers, &intake, alerts);
                 peers.alerts().drain(submit, || relay::progress(peers, &intake)).await
             }
-            Self::Standby(standby) => standby::alerts::forward_kept(&standby.peers).await,
+            Self::Standby(Standby { peers, .. }) => tokio::select! {
+                never = standby::alerts::forward_kept(peers) => never,
+                never = standby::alerts::forward_refusals(peers) => never,
+            },
         }
     }
 }

@@ -16,6 +16,7 @@ use rustls::server::ParsedCertificate;
 use tidegate_base::renewal::{self, Build, Renewed};
 use tidegate_base::{Clock as _, SystemClock};
 use tidegate_http::tls::{not_after, plain_pem};
+use tidegate_router::RefusalCause;
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -23,10 +24,9 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use crate::StatusError;
+use crate::opening::Opening;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The first byte of a TLS handshake.
-const HANDSHAKE: u8 = 0x16;
 const USE_HTTPS: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
                            this port requires TLS; use https:// instead of http://\n";
 
@@ -87,16 +87,21 @@ impl Tls {
         own.zip(ServerName::try_from(host).ok()).is_some_and(|(own, name)| verify_server_name(&own, &name).is_ok())
     }
 
-    /// Performs the handshake; `None` if it fails or takes too long.
-    pub(crate) async fn accept(&self, mut stream: TcpStream) -> Option<TlsStream<TcpStream>> {
+    /// Performs the handshake; `None` if it fails or takes too long. Calls `report` if the client may have sent alerts.
+    pub(crate) async fn accept(
+        &self,
+        mut stream: TcpStream,
+        report: impl Fn(Option<RefusalCause>),
+    ) -> Option<TlsStream<TcpStream>> {
         let handshake = async {
             // The handshake has several small writes, which must not wait for acknowledgements.
             stream.set_nodelay(true)?;
-            let mut first = [0];
-            stream.peek(&mut first).await?;
-            if first == [HANDSHAKE] {
-                return TlsAcceptor::from(self.current.current().config).accept(stream).await;
+            let opening = Opening::peek(&stream).await?;
+            if opening.is_tls() {
+                let accepted = TlsAcceptor::from(self.current.current().config).accept(stream).await;
+                return accepted.inspect_err(|_| report(opening.refusal_with_tls()));
             }
+            report(opening.refusal_with_tls());
             stream.write_all(USE_HTTPS).await?;
             stream.shutdown().await?;
             // Closing with an unread request would reset the connection, and discard the response.

@@ -1,16 +1,18 @@
 //! `POST /api/v2/alerts`.
 
 use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
 
-use axum::extract::Request;
+use axum::extract::{ConnectInfo, Request};
 use chrono::{DateTime, Datelike, Utc};
 use serde::de::MapAccess;
 use tidegate_event::{Labels, Link, Name, time};
-use tidegate_router::Alert;
+use tidegate_router::{Alert, RefusalCause, RefusedPosts};
 
 use super::invalid;
 use super::json::{self, Fields, Object, Pairs, Text};
-use crate::intake::{Intake, quoted};
+use crate::access::Forwarded;
+use crate::intake::{Gate, Intake, Permit, quoted};
 use crate::response::Refusal;
 
 #[cfg(feature = "fuzzing")]
@@ -18,6 +20,8 @@ pub(crate) mod fuzzing;
 
 /// The largest body. Some senders put all alerts of a rule into one request.
 pub(crate) const MAX_BODY_MIB: usize = 16;
+/// The field in which a standby passes on the address of an alert's sender.
+pub(crate) const POSTED_FROM: &str = "tidegatePostedFrom";
 /// The most alerts that are read from a request, valid or not. The router cannot have more open alerts.
 const MAX_ITEMS: usize = 200_000;
 /// The most bytes in the labels of an alert. They are its identity, and cannot be cut.
@@ -34,11 +38,13 @@ struct Posted<'a> {
     starts_at: Option<Text<'a>>,
     ends_at: Option<Text<'a>>,
     generator_url: Option<Text<'a>>,
+    posted_from: Option<Text<'a>>,
 }
 
 impl<'a> Fields<'a> for Posted<'a> {
     const EXPECTED: &'static str = "an alert with `labels`";
-    const NAMES: &'static [&'static str] = &["labels", "annotations", "startsAt", "endsAt", "generatorURL"];
+    const NAMES: &'static [&'static str] =
+        &["labels", "annotations", "startsAt", "endsAt", "generatorURL", POSTED_FROM];
 
     fn read<M: MapAccess<'a>>(&mut self, name: &str, map: &mut M) -> Result<(), M::Error> {
         match name {
@@ -46,6 +52,7 @@ impl<'a> Fields<'a> for Posted<'a> {
             "annotations" => self.annotations.read(map)?,
             "startsAt" => self.starts_at = map.next_value()?,
             "endsAt" => self.ends_at = map.next_value()?,
+            POSTED_FROM => self.posted_from = map.next_value()?,
             _ => self.generator_url = map.next_value()?,
         }
         Ok(())
@@ -62,12 +69,38 @@ pub(crate) struct Batch {
 }
 
 pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
-    let (body, _permit) = intake.gate.read(request, MAX_BODY_MIB).await?;
+    let (body, sender, _permit) = read(&intake.gate, intake.handle.refused_posts(), request).await?;
     let submit = |alerts| async move {
-        let saved = intake.durable(intake.handle.submit_alerts(alerts)).await;
+        let saved = intake.durable(intake.handle.submit_alerts(with_sender(alerts, sender))).await;
         saved.map_err(|cause| Refusal::temporary(format!("{cause}; send the alerts again")))
     };
     Batch::submit_body(body, submit).await
+}
+
+/// Authorizes a post, and returns its body and the address of its sender. A sender with a wrong token is added to `refused`.
+pub(crate) async fn read(
+    gate: &Gate,
+    refused: &RefusedPosts,
+    request: Request,
+) -> Result<(Vec<u8>, Option<IpAddr>, Permit), Refusal> {
+    let (head, body) = request.into_parts();
+    let sender = match (head.extensions.get::<Forwarded>(), head.extensions.get::<ConnectInfo<SocketAddr>>()) {
+        (None, Some(peer)) => Some(peer.ip().to_canonical()),
+        // A forwarded request has the address of the standby.
+        (Some(_), _) | (None, None) => None,
+    };
+    let report = |_: &Refusal| sender.into_iter().for_each(|address| refused.add(address, RefusalCause::Token));
+    gate.authorize(&head).await.inspect_err(report)?;
+    let (body, permit) = gate.read_authorized(&head, body, MAX_BODY_MIB).await?;
+    Ok((body, sender, permit))
+}
+
+/// Sets the address of each alert, so that a client cannot claim another one.
+pub(crate) fn with_sender(mut alerts: Vec<Alert>, sender: Option<IpAddr>) -> Vec<Alert> {
+    for alert in &mut alerts {
+        alert.posted_from = sender;
+    }
+    alerts
 }
 
 impl Batch {
@@ -135,6 +168,7 @@ impl Posted<'_> {
         }
         let mut alert = Alert::new(to_labels(&labels, previous.map(|alert| &alert.labels)));
         alert.annotations = to_labels(&annotations, previous.map(|alert| &alert.annotations));
+        alert.posted_from = self.posted_from.and_then(|Text(address)| address.parse().ok());
         alert.starts_at = optional_time("startsAt", self.starts_at)?;
         alert.ends_at = optional_time("endsAt", self.ends_at)?;
         match alert.starts_at.zip(alert.ends_at) {

@@ -72,7 +72,17 @@ impl Gate {
     pub(crate) async fn read(&self, request: Request, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
         let (head, body) = request.into_parts();
         self.authorize(&head).await?;
-        connections::keep(&head);
+        self.read_authorized(&head, body, max_mib).await
+    }
+
+    /// Like [`read`](Self::read), for a request that has passed [`authorize`](Self::authorize).
+    pub(crate) async fn read_authorized(
+        &self,
+        head: &Parts,
+        body: Body,
+        max_mib: usize,
+    ) -> Result<(Vec<u8>, Permit), Refusal> {
+        connections::keep(head);
         check_content_type(&head.headers)?;
         self.read_body(body, max_mib).await
     }

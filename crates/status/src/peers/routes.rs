@@ -1,5 +1,7 @@
 //! Authenticates the requests of other agents, and serves the routes that only they may use.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Router;
@@ -8,6 +10,7 @@ use axum::http::{HeaderName, StatusCode, Uri};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
+use tidegate_router::RefusalCause;
 
 use super::Peers;
 use super::client::PEER;
@@ -23,6 +26,7 @@ use crate::response::Refusal;
 pub(crate) const ROLE: &str = "/v1/peer/role";
 pub(crate) const ALERTS: &str = "/v1/peer/alerts";
 pub(crate) const PROGRESS: &str = "/v1/peer/progress";
+pub(crate) const REFUSALS: &str = "/v1/peer/refusals";
 /// The query for [`ALERTS`]. Without it, an active agent of version 0.1.7 returns no receipt.
 pub(crate) const WITH_RECEIPT: &str = "receipt";
 /// The parameter of [`ROLE`] with the name of the caller.
@@ -75,9 +79,10 @@ pub(crate) fn role<S: Clone + Send + Sync + 'static>(peers: Peers) -> Router<S> 
     Router::new().route(ROLE, get(role)).route_layer(from_fn(only_peers))
 }
 
-/// Returns the routes for the alerts that a standby has authorized.
+/// Returns the routes for the alerts that a standby has authorized, and the senders that it has refused.
 pub(crate) fn alerts<S: Clone + Send + Sync + 'static>(peers: Peers, intake: Arc<Intake>) -> Router<S> {
-    let routes = Router::new().route(ALERTS, post(accept)).route(PROGRESS, get(progress));
+    let routes =
+        Router::new().route(ALERTS, post(accept)).route(PROGRESS, get(progress)).route(REFUSALS, post(refusals));
     routes.route_layer(from_fn(only_peers)).with_state((peers, intake))
 }
 
@@ -97,6 +102,15 @@ async fn accept(State((peers, intake)): State<(Peers, Arc<Intake>)>, request: Re
         StatusCode::BAD_REQUEST => Refusal::with_reasons(StatusCode::CONFLICT, refusal.reasons),
         _ => refusal,
     })
+}
+
+async fn refusals(State((_, intake)): State<(Peers, Arc<Intake>)>, request: Request) -> Result<(), Refusal> {
+    let (body, _permit) = intake.gate.read_body(request.into_body(), 1).await?;
+    let invalid = |error| Refusal::new(StatusCode::BAD_REQUEST, format!("the list of refusals is invalid: {error}"));
+    for (address, cause) in serde_json::from_slice::<BTreeMap<IpAddr, RefusalCause>>(&body).map_err(invalid)? {
+        intake.handle.refused_posts().add(address, cause);
+    }
+    Ok(())
 }
 
 async fn progress(State((peers, intake)): State<(Peers, Arc<Intake>)>) -> Result<Response, Refusal> {

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
@@ -12,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tidegate_event::time;
 use tidegate_router::Alert;
+use tokio::time::sleep;
 
 use super::forward::{self, NO_ACTIVE};
 use crate::Peers;
@@ -23,6 +25,9 @@ use crate::peers::kept::Unsaved;
 use crate::peers::relay::{Progress, Receipt};
 use crate::peers::routes;
 use crate::response::Refusal;
+
+/// The time between two reports of refused senders. Any client can be refused, so it must not cause a request of its own.
+const REFUSAL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) fn route(peers: Peers, gate: Gate) -> MethodRouter {
     let gate = Arc::new(gate);
@@ -36,11 +41,11 @@ pub(super) fn route(peers: Peers, gate: Gate) -> MethodRouter {
 async fn accept(peers: &Peers, gate: &Gate, request: Request) -> Result<(), Refusal> {
     let (head, body) = request.into_parts();
     forward::check_first_hop(&head)?;
-    let (body, permit) = gate.read(Request::from_parts(head, body), posted::MAX_BODY_MIB).await?;
+    let (body, sender, permit) = posted::read(gate, peers.refused_posts(), Request::from_parts(head, body)).await?;
     let keep = move |alerts| async move {
         // The buffer has its own limit. A frozen active agent must not make this one refuse alerts.
         drop(permit);
-        peers.alerts().add(alerts).await.map_err(|unsaved| match unsaved {
+        peers.alerts().add(posted::with_sender(alerts, sender)).await.map_err(|unsaved| match unsaved {
             Unsaved::Pending(reason) | Unsaved::Accepted(Receipt { reason, .. }) => {
                 Refusal::temporary(format!("{reason}; the alerts are kept, but not saved yet"))
             }
@@ -53,6 +58,19 @@ async fn accept(peers: &Peers, gate: &Gate, request: Request) -> Result<(), Refu
 /// Sends the kept alerts to the active agent for ever.
 pub(crate) async fn forward_kept(peers: &Peers) -> Infallible {
     peers.alerts().drain(|alerts| send(peers, alerts), || progress(peers)).await
+}
+
+/// Reports the refused senders to the active agent for ever.
+pub(crate) async fn forward_refusals(peers: &Peers) -> Infallible {
+    loop {
+        sleep(REFUSAL_INTERVAL).await;
+        let refused = peers.refused_posts().take();
+        if !refused.is_empty() {
+            let request = Request::post(routes::REFUSALS).body(Body::from(json!(refused).to_string()));
+            // After a failure, the next attempt of a sender causes another report.
+            let _ = call(peers, request).await;
+        }
+    }
 }
 
 async fn send(peers: &Peers, alerts: Vec<Alert>) -> Result<(), Unsaved> {
@@ -95,5 +113,6 @@ fn to_json(alert: &Alert) -> Value {
         "annotations": alert.annotations,
         "startsAt": alert.starts_at.map(time::format),
         "endsAt": alert.ends_at.map(time::format),
+        (posted::POSTED_FROM): alert.posted_from,
     })
 }

@@ -7,4 +7,5 @@ mod health;
 mod metrics;
 mod notifications;
 mod page;
+mod refused_senders;
 mod standby;
