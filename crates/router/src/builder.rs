@@ -23,8 +23,8 @@ use crate::intake_queue::IntakeQueue;
 use crate::lease::{FencedState, LeaseWatch};
 use crate::{
     ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, FormerPagers, ISSUE_DIGEST, InhibitRule, Integration,
-    LISTENER_UNAVAILABLE, Lease, MuteWindow, Readings, Router, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
-    SOURCE_UNAVAILABLE, STORE_FAILING,
+    LISTENER_UNAVAILABLE, Lease, MuteWindow, Readings, RefusedPosts, Router, RouterError, RouterErrorKind,
+    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// The kinds of issues that the router opens itself. No detector can have one of them.
@@ -78,6 +78,7 @@ pub struct RouterBuilder {
     pub(crate) random: Random,
     pub(crate) readings: Readings,
     pub(crate) former_pagers: FormerPagers,
+    pub(crate) changed_integrations: Vec<Name>,
     pub(crate) grace: Duration,
     pub(crate) reserve: usize,
     pub(crate) has_steady_issues: bool,
@@ -120,6 +121,7 @@ impl Default for RouterBuilder {
             random: Random::from_entropy(),
             readings: Readings::default(),
             former_pagers: FormerPagers::default(),
+            changed_integrations: Vec::new(),
             grace: Duration::from_secs(10),
             reserve: RESERVE_BYTES,
             has_steady_issues: true,
@@ -347,6 +349,9 @@ impl RouterBuilder {
     /// Continues the [readings](Handle::readings) of a router with the same state, which must stop before this one runs.
     ///
     /// At the start, they get the limits of the new detectors, and lose the resources that no source names any more.
+    ///
+    /// This router also continues the timers of that one, such as the expiry of alerts and the duration of a failure. A failing
+    /// integration tries again at once.
     pub fn with_readings(mut self, readings: Readings) -> Self {
         self.readings = readings;
         self
@@ -356,6 +361,13 @@ impl RouterBuilder {
     #[doc(hidden)]
     pub fn with_former_pagers(mut self, pagers: FormerPagers) -> Self {
         self.former_pagers = pagers;
+        self
+    }
+
+    /// Names the integrations whose settings differ from those of the [former router](Self::with_readings). Their failures end.
+    #[doc(hidden)]
+    pub fn with_changed_integrations(mut self, names: impl IntoIterator<Item = impl Into<Name>>) -> Self {
+        self.changed_integrations.extend(names.into_iter().map(Into::into));
         self
     }
 
@@ -462,6 +474,7 @@ impl RouterBuilder {
             state,
             bulk,
             readings,
+            refused_posts: RefusedPosts::default(),
             detected,
             rules,
             guide,
