@@ -22,6 +22,7 @@ mod closed;
 mod clusters;
 mod content;
 mod entry;
+mod falls;
 mod onsets;
 #[cfg(test)]
 mod properties;

@@ -224,6 +224,10 @@ impl Issues {
         &self.ledger
     }
 
+    pub(super) fn resume_falls(&mut self, falls: Vec<(IssueKey, tidegate_event::Severity, DateTime<Utc>)>) {
+        self.ledger.resume_falls(falls);
+    }
+
     pub(super) fn latest(&self) -> Latest<'_> {
         Latest { ledger: &self.ledger, notifications: &self.notifications }
     }
