@@ -15,18 +15,12 @@ use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, Fact, firing, kind};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Nodes, Services, Timers};
-use crate::simulation::net::schedule::{Behaviour, Destination, MINUTE, POLL, Schedule, ServiceKind, Step};
+use crate::simulation::net::schedule::{Behaviour, Destination, POLL, Schedule, ServiceKind, Step};
 use crate::simulation::search::pick;
 
 #[test]
 fn reload_moves_nothing_by_more_than_a_poll() {
     Promise { schedule, violations, known_faults: &[OWN_STEP] }.check();
-}
-
-/// Returns a schedule for one chat, with a reload each minute after `steps`.
-fn with_reloads(steps: &[Step]) -> Schedule {
-    let steps = [steps, &[Step::Wait(MINUTE), Step::Reload].repeat(12)].concat();
-    Schedule::new(&[Destination::new(ServiceKind::Chat)], &steps)
 }
 
 const OWN_STEP: KnownFault = KnownFault {
@@ -145,6 +139,7 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
     for (all, others, run) in [(&expected, &found, "without"), (&found, &expected, "with")] {
         for (round, milestone) in all.iter().filter(|(round, _)| round + POLL <= end) {
             if !failures.depends_on_retries(*round, milestone)
+                && !is_of_brief_failure(all, *round, milestone)
                 && !others.iter().any(|(other_round, other)| other == milestone && other_round.abs_diff(*round) <= POLL)
             {
                 moved.push((*round, milestone, run));
@@ -165,6 +160,18 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
         }
     };
     vec![Violation::Known(fault)]
+}
+
+/// Returns whether a milestone belongs to a `sink-unavailable` that lasts at most one poll. Only a tick opens that issue, so a
+/// reload that moves the ticks decides whether it opens at all.
+fn is_of_brief_failure(all: &[(Round, Milestone)], round: Round, milestone: &Milestone) -> bool {
+    let is_failure = |it: &Milestone| it.kind() == Some("sink-unavailable");
+    let closes_soon = |name: &String, opened: Round| {
+        let close = Milestone::Closed(name.clone());
+        all.iter().any(|(at, it)| *it == close && *at <= opened + POLL && (opened..=*at).contains(&round))
+    };
+    let is_brief = |(at, it): &(Round, Milestone)| matches!(it, Milestone::Opened(name) if is_failure(it) && closes_soon(name, *at));
+    is_failure(milestone) && all.iter().any(is_brief)
 }
 
 fn milestones(entries: &[Entry]) -> Vec<(Round, Milestone)> {
