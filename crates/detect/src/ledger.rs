@@ -22,7 +22,6 @@ mod closed;
 mod clusters;
 mod content;
 mod entry;
-mod falls;
 mod onsets;
 #[cfg(test)]
 mod properties;
@@ -30,6 +29,7 @@ mod remarks;
 mod retired;
 #[cfg(test)]
 mod tests;
+pub(crate) mod timers;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);

@@ -224,8 +224,8 @@ impl Issues {
         &self.ledger
     }
 
-    pub(super) fn resume_falls(&mut self, falls: Vec<(IssueKey, tidegate_event::Severity, DateTime<Utc>)>) {
-        self.ledger.resume_falls(falls);
+    pub(super) fn resume_ledger(&mut self, timers: tidegate_detect::internal::LedgerTimers) {
+        self.ledger.resume_timers(timers);
     }
 
     pub(super) fn latest(&self) -> Latest<'_> {

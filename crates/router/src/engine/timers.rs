@@ -7,7 +7,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueKey, Name, Severity};
+use tidegate_detect::internal::LedgerTimers;
+use tidegate_event::Name;
 
 use super::Engine;
 use super::integrations::IntegrationTimers;
@@ -21,7 +22,7 @@ pub(crate) struct TimerSlot(Arc<Mutex<Option<Timers>>>);
 
 struct Timers {
     alerts: AlertTimers,
-    falls: Vec<(IssueKey, Severity, DateTime<Utc>)>,
+    ledger: LedgerTimers,
     polls: PollTimers,
     /// Since when all stores work, while their issue is open.
     stores_well_since: Option<DateTime<Utc>>,
@@ -57,7 +58,7 @@ impl Engine {
         }
         self.timer_slot.replace(Some(Timers {
             alerts: self.issues.take_alert_timers(),
-            falls: self.issues.ledger().falls(),
+            ledger: self.issues.ledger().timers(),
             polls: self.sources.poll_timers(),
             stores_well_since: self.storage.well_since,
             named,
@@ -66,11 +67,11 @@ impl Engine {
 
     /// Continues the timers of the former router, if there was one. The `changed` integrations begin without a failure.
     pub(super) fn resume_timers(&mut self, changed: &[Name]) {
-        let Some(Timers { alerts, falls, polls, stores_well_since, named }) = self.timer_slot.replace(None) else {
+        let Some(Timers { alerts, ledger, polls, stores_well_since, named }) = self.timer_slot.replace(None) else {
             return;
         };
         self.issues.resume_alerts(alerts);
-        self.issues.resume_falls(falls);
+        self.issues.resume_ledger(ledger);
         self.sources.resume_polls(polls);
         self.storage.well_since = stores_well_since;
         self.inherited = named;
