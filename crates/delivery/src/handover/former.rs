@@ -107,10 +107,8 @@ impl Deliveries<'_> {
 /// Returns whether the present key has accepted the last event that was sent.
 fn is_confirmed(progress: Progress<'_>) -> bool {
     let delivered = progress.delivered();
-    delivered.severity().is_some()
-        && !(delivered.is_inherited || delivered.is_in_doubt || delivered.is_recovered)
-        && !progress.is_in_flight()
-        && !progress.has_failed()
+    let is_unsure = delivered.is_inherited || delivered.is_in_doubt || progress.is_in_flight() || progress.has_failed();
+    delivered.severity().is_some() && !delivered.is_recovered && !is_unsure
 }
 
 impl FormerAlert {

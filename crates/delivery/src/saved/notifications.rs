@@ -213,7 +213,7 @@ mod tests {
             let notification = notification(id, revision);
             let is_new = notifications.is_new(&notification);
             if is_new {
-                notifications.add(&notification);
+                notifications.add(&notification, false);
             }
             is_new
         };

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use serde_json::json;
 use tidegate_base::Secret;
 use tidegate_event::{Event, EventKind};
-use tidegate_router::{FormerPagers, Health, Integration, RouteSettings, Subscription};
+use tidegate_router::{FormerPagers, Health, Integration, RouteSettings, RouterBuilder, Subscription};
 use tidegate_sink::{Delivery, Keeps, Outcome, Probe, Profile, Receipt, Sink, SinkError, SinkErrorKind};
 use tokio::task::JoinSet;
 
@@ -28,7 +28,7 @@ struct ServiceState {
     revoked: Vec<&'static str>,
 }
 
-struct Key {
+struct Pager {
     key: &'static str,
     profile: Profile,
     service: Service,
@@ -43,7 +43,7 @@ impl Service {
         let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_secret_address(&Secret::literal(key));
         let profile = if self.shares_ids { profile.with_shared_ids() } else { profile };
         let subscription = Subscription::new([EventKind::Issue]).with_route_defaults(settings);
-        Integration::new(name, Key { key, profile, service: self.clone() }, subscription)
+        Integration::new(name, Pager { key, profile, service: self.clone() }, subscription)
     }
 
     /// Returns the keys that have created the open alerts.
@@ -57,7 +57,7 @@ impl Service {
 }
 
 #[async_trait]
-impl Sink for Key {
+impl Sink for Pager {
     fn profile(&self) -> &Profile {
         &self.profile
     }
@@ -112,7 +112,7 @@ impl Agent {
         self.former.collect(&self.router.handle).await;
         self.router.stop().await;
         let builder = self.world.router().with_former_pagers(self.former.clone());
-        self.router = run(present.cloned().into_iter().fold(builder, |all, one| all.with_integration(one))).await;
+        self.router = run(present.cloned().into_iter().fold(builder, RouterBuilder::with_integration)).await;
         let (former, handle) = (self.former.clone(), self.router.handle.clone());
         self.closing.spawn(async move { match former.run(&handle).await {} });
         wait(30).await;

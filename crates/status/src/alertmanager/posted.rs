@@ -32,6 +32,7 @@ const LONGEST_ANNOTATION: usize = 8_000;
 const MAX_ANNOTATIONS: usize = 128 * 1024;
 
 #[derive(Default)]
+#[expect(clippy::struct_field_names, reason = "the names are those of the JSON fields")]
 struct Posted<'a> {
     labels: Pairs<'a, MAX_LABELS>,
     annotations: Pairs<'a, MAX_ANNOTATIONS, LONGEST_ANNOTATION>,

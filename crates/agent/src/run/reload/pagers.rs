@@ -36,7 +36,7 @@ pub(super) fn leaving(
                 pagers.push(former.clone());
             }
             _ => {
-                tracing::warn!(integration = %running.name(), "the former key is unusable; close its alerts in the service")
+                tracing::warn!(integration = %running.name(), "the former key is unusable; close its alerts in the service");
             }
         }
     }

@@ -75,7 +75,7 @@ impl Failures {
                     failures.service_changed.get_or_insert(*round);
                 }
                 Fact::Step(Step::Behave(to, Behaviour::Fail(_))) => {
-                    _ = failures.services.insert(to % destinations, *round)
+                    _ = failures.services.insert(to % destinations, *round);
                 }
                 Fact::Step(Step::ListenerFails(to, true)) => _ = listeners.insert(to % destinations),
                 Fact::Step(Step::ListenerFails(to, false)) if listeners.contains(&(to % destinations)) => {
@@ -83,7 +83,7 @@ impl Failures {
                 }
                 Fact::Step(Step::SourceFails(true)) => has_failed_source = true,
                 Fact::Step(Step::SourceFails(false)) if has_failed_source => {
-                    _ = failures.source_recovered.get_or_insert(*round)
+                    _ = failures.source_recovered.get_or_insert(*round);
                 }
                 _ => {}
             }
