@@ -31,10 +31,17 @@ pub(super) fn first_failing_seed(seeds: Range<u64>, passes: impl Fn(u64) -> bool
 
 /// Simplifies a schedule for as long as it does not pass.
 pub(super) fn minimise<S: Simplify>(mut schedule: S, passes: impl Fn(&S) -> bool) -> S {
-    while let Some(simpler) = schedule.simpler().into_iter().find(|simpler| !passes(simpler)) {
-        schedule = simpler;
+    // The changes that have just passed come last, because they mostly pass again.
+    let mut start = 0;
+    loop {
+        let mut candidates: Vec<_> = schedule.simpler().into_iter().enumerate().collect();
+        let tried = start.min(candidates.len());
+        candidates.rotate_left(tried);
+        match candidates.into_iter().find(|(_, simpler)| !passes(simpler)) {
+            Some(found) => (start, schedule) = found,
+            None => return schedule,
+        }
     }
-    schedule
 }
 
 pub(super) fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {
