@@ -1,6 +1,8 @@
 //! The requests of a delivery: look up the alert, change it, and poll until the queued changes are applied.
 
 mod merge;
+mod outcome;
+mod poll;
 mod request;
 
 use std::collections::VecDeque;
@@ -9,12 +11,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Response;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, SinkError, SinkErrorKind};
 
 use self::merge::{MAX_FAILED_CHECKS, Replacement};
 use crate::fields;
 use crate::receipt::{Acknowledged, AlertReceipt};
-use crate::response::{ChangeResponse, ChangeStatus, Classifier, Lookup};
+use crate::response::{ChangeResponse, Classifier, Lookup};
 use crate::service::Flavor;
 
 /// The number of polls where a longer wait brings little: in a probe, for an alert that may be queued, and in Jira Service
@@ -298,100 +300,9 @@ impl<'a> Conversation<'a> {
         self.start_round(0)
     }
 
-    fn handle_poll(
-        &mut self,
-        round: usize,
-        index: usize,
-        response: &Response<Bytes>,
-    ) -> Result<Option<Outcome>, SinkError> {
-        // The entry exists: its status was requested.
-        let change = self.queued.get(index).map_or(Change::Create, |(change, _)| *change);
-        match self.context.classifier.change_status(change == Change::Create, response) {
-            ChangeStatus::Pending => return self.poll(round, index + 1),
-            ChangeStatus::Failed(error) => return self.retry_poll(round, error),
-            // The next attempt may close the alert. An update in its place would page nobody.
-            ChangeStatus::NotApplied(reason) if change == Change::Close && self.replacement != Replacement::Closing => {
-                return Ok(Some(Outcome::Rejected(reason)));
-            }
-            ChangeStatus::NotApplied(reason) => self.results.rejected.push((change, reason)),
-            ChangeStatus::Applied(alert_id) => {
-                self.has_status = true;
-                self.alert_id = alert_id.or(self.alert_id.take());
-                self.results.applied.push(change);
-            }
-            ChangeStatus::NotOpen => self.results.not_open = true,
-            ChangeStatus::Declined(reason) => self.decline(change, reason),
-            ChangeStatus::Unknown => self.assume_applied(),
-        }
-        if index < self.queued.len() {
-            self.queued.remove(index);
-        }
-        self.poll(round, index)
-    }
-
     fn decline(&mut self, change: Change, reason: Reason) {
         self.results.declined.push(change);
         self.results.rejected.push((change, reason));
-    }
-
-    /// Polls the queued change at `index`, or starts the next round after the last one.
-    fn poll(&mut self, round: usize, index: usize) -> Result<Option<Outcome>, SinkError> {
-        if index >= self.queued.len() {
-            return self.start_round(round + 1);
-        }
-        self.next = Next::Poll { round, index };
-        Ok(None)
-    }
-
-    /// Counts the queued changes as applied, because the service does not report their status.
-    fn assume_applied(&mut self) {
-        self.results.is_assumed = true;
-        self.results.applied.extend(self.queued.drain(..).map(|(change, _)| change));
-    }
-
-    /// Polls all queued changes after the wait of `round`, or finishes if none is queued.
-    fn start_round(&mut self, round: usize) -> Result<Option<Outcome>, SinkError> {
-        if self.queued.is_empty() {
-            return Ok(self.finish());
-        }
-        let Some(wait) = self.wait_before(round).filter(|wait| self.waited + *wait <= MAX_WAIT) else {
-            if self.context.classifier.flavor == Flavor::Jsm {
-                self.assume_applied();
-                return Ok(self.finish());
-            }
-            let context = format!("Opsgenie did not process a queued request within {:?}; retrying", self.waited);
-            return Err(self.poll_error(SinkError::new(SinkErrorKind::Unconfirmed, context)));
-        };
-        self.wait(wait);
-        self.next = Next::Poll { round, index: 0 };
-        Ok(None)
-    }
-
-    /// Returns the wait before a round of status requests; `None` after the last round.
-    fn wait_before(&self, round: usize) -> Option<Duration> {
-        // The next creation must not overtake a close. If this key gets statuses, a missing one means that it is still queued.
-        let awaits_close = self.context.classifier.flavor == Flavor::Jsm
-            && self.has_status
-            && self.queued.iter().any(|(change, _)| *change == Change::Close);
-        let is_slow_poll = awaits_close && round < QUICK_POLLS + SLOW_POLLS;
-        self.context.polls.get(round).copied().or_else(|| is_slow_poll.then(|| self.context.slow_poll()))
-    }
-
-    /// Limits the error to this event if only edits are queued, unless the service discards all requests.
-    fn poll_error(&self, error: SinkError) -> SinkError {
-        let has_only_edits = self.queued.iter().all(|(change, _)| change.is_edit());
-        if has_only_edits && !error.is_unapplied() { error.of_edit() } else { error }
-    }
-
-    /// Retries a failed status request in the next round, as failing the delivery would repeat all its changes. An
-    /// error with a `Retry-After` does fail it: the wait applies to all deliveries, and only an outcome passes it on.
-    fn retry_poll(&mut self, round: usize, error: SinkError) -> Result<Option<Outcome>, SinkError> {
-        let is_temporary = error.kind() == SinkErrorKind::Unavailable && error.retry_after().is_none();
-        if is_temporary && self.wait_before(round + 1).is_some() {
-            self.start_round(round + 1)
-        } else {
-            Err(self.poll_error(error))
-        }
     }
 
     /// Evaluates the results once no change is queued. Returns `None` if there are more changes to send.
@@ -468,67 +379,6 @@ impl<'a> Conversation<'a> {
         self.results = Results::default();
         self.acknowledged = None;
         self.next = Next::Change(Change::Create);
-    }
-
-    /// Returns whether the rejection of `change` rejects the event. Otherwise the receipt only has a note.
-    fn is_essential(&self, change: Change) -> bool {
-        let is_declined = self.results.declined.contains(&change);
-        match change {
-            Change::Create => true,
-            Change::Close => !is_declined || !self.issue.is_closed(),
-            Change::Acknowledge => false,
-            Change::Message | Change::Description | Change::Priority | Change::Note => {
-                !is_declined && self.results.applied.is_empty()
-            }
-        }
-    }
-
-    /// Accepts the event, with a note about the parts that the service has rejected.
-    fn accepted(&self, receipt: &AlertReceipt) -> Outcome {
-        let responders =
-            self.omits_responders.then(|| "created without `responders`: the service rejected them".to_owned());
-        let rejected = match self.results.rejected.as_slice() {
-            [(Change::Acknowledge, reason)] => Some(format!("not acknowledged: {reason}")),
-            _ => self.rejection().map(|reason| reason.to_string()),
-        };
-        let replacement = match self.replacement {
-            Replacement::None | Replacement::Closing => None,
-            Replacement::Created => Some("an older alert was still open; a new alert has replaced it"),
-            Replacement::Failed => Some("added to an older alert; this may have paged nobody"),
-        };
-        let notes: Vec<String> = responders.into_iter().chain(replacement.map(str::to_owned)).chain(rejected).collect();
-        let with_notes =
-            |receipt: Receipt| if notes.is_empty() { receipt } else { receipt.with_note(notes.join("; ")) };
-        Outcome::Accepted(Receipt::new(receipt).ok().map(with_notes))
-    }
-
-    fn receipt(&self) -> AlertReceipt {
-        let severity = Some(self.issue.severity);
-        AlertReceipt {
-            alias: self.alias.clone(),
-            alert_id: self.alert_id.clone(),
-            severity,
-            unconfirmed: false,
-            acknowledged: self.acknowledged,
-            creating: None,
-            key_hash: self.context.key_hash,
-            has_status: self.has_status,
-            replacing: None,
-            has_replaced_older: self.has_replaced_older,
-            failed_checks: None,
-        }
-    }
-
-    /// Returns the reason if any change was rejected. It lists the parts of a partly applied update.
-    fn rejection(&self) -> Option<Reason> {
-        let names = |changes: Vec<Change>| changes.into_iter().map(Change::name).collect::<Vec<_>>().join(", ");
-        let rejected = names(self.results.rejected.iter().map(|(change, _)| *change).collect());
-        let (_, mut reason) = self.results.rejected.first()?.clone();
-        if !self.results.applied.is_empty() {
-            let applied = names(self.results.applied.clone());
-            reason.message = format!("{}; rejected: {rejected}; applied: {applied}", reason.message);
-        }
-        Some(reason)
     }
 
     fn send_next_change(&mut self) -> bool {
