@@ -200,7 +200,14 @@ impl Integration {
     /// Returns whether it opens incidents that page people. A service for metrics also keeps alerts, but pages nobody.
     #[doc(hidden)]
     pub fn is_pager(&self) -> bool {
-        self.alerts_people() && self.profile().keeps() == Keeps::Alerts
+        self.has_incidents() && !self.subscription.is_muted()
+    }
+
+    /// Returns whether it is a pager, even if it is muted.
+    #[doc(hidden)]
+    pub fn has_incidents(&self) -> bool {
+        let profile = self.profile();
+        profile.keeps() == Keeps::Alerts && !profile.is_log_service() && self.event_kinds().contains(EventKind::Issue)
     }
 
     /// Returns whether its router shares its state with other machines.

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use tidegate_detect::Ledger;
 use tidegate_event::internal::to_moved;
-use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey};
-use tidegate_sink::{Delivery, DeliveryId, Keeps, Receipt};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
+use tidegate_sink::{Delivery, DeliveryId, Receipt};
 
+use super::owner::differs;
 use crate::lane::{Progress, closed_by_hand};
 use crate::{AlertLane, Integration, RecipientState, is_group};
 
@@ -59,19 +60,11 @@ enum Relation {
 }
 
 impl Integration {
-    /// Returns whether its service has incidents that page people, even if it is muted.
-    #[doc(hidden)]
-    pub fn has_incidents(&self) -> bool {
-        let profile = self.profile();
-        profile.keeps() == Keeps::Alerts && !profile.is_log_service() && self.event_kinds().contains(EventKind::Issue)
-    }
-
     /// Returns whether another integration has the same destination, and is not known to have another key.
     #[doc(hidden)]
     pub fn has_key_of(&self, other: &Self) -> bool {
         let (own, other) = (self.profile(), other.profile());
-        own.destination() == other.destination()
-            && own.address_hash().zip(other.address_hash()).is_none_or(|(own, other)| own == other)
+        own.destination() == other.destination() && !differs(own.address_hash(), other.address_hash())
     }
 }
 

@@ -168,6 +168,7 @@ impl Handover<'_> {
     }
 }
 
-fn differs(saved: Option<u32>, new: Option<u32>) -> bool {
+/// Returns whether two secrets are known to differ.
+pub(super) fn differs(saved: Option<u32>, new: Option<u32>) -> bool {
     saved.zip(new).is_some_and(|(saved, new)| saved != new)
 }
