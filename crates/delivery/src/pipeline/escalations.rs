@@ -73,6 +73,8 @@ pub(super) enum StepDelivery {
     Pending,
     /// The integration is failing, or its service has rejected the issue.
     Failed,
+    /// The issue reports that the integration is failing, so the integration does not receive it.
+    Subject,
 }
 
 /// The progress of an issue through its steps.
@@ -84,6 +86,8 @@ pub(super) struct Escalation<'a> {
     steps: &'a [Step],
     /// The longest `escalate_after` that does not apply, because the step before it has failed.
     skipped: Duration,
+    /// The `escalate_after` of the step after a [`StepDelivery::Subject`], and that of the subject.
+    stand_in: Option<(Duration, Duration)>,
 }
 
 impl Escalations {
@@ -156,14 +160,23 @@ impl<'a> Escalation<'a> {
         is_own: impl Fn(&Step) -> bool,
         now: DateTime<Utc>,
     ) -> Self {
-        let mut escalation = Self { since, steps, skipped: Duration::ZERO };
-        for failed in steps.iter().filter(|step| step.delivery == StepDelivery::Failed && is_own(step)) {
+        let mut escalation = Self { since, steps, skipped: Duration::ZERO, stand_in: None };
+        let has_failed = |step: &&Step| matches!(step.delivery, StepDelivery::Failed | StepDelivery::Subject);
+        for failed in steps.iter().filter(has_failed).filter(|step| is_own(step)) {
+            let next = steps.iter().find(|step| step.escalate_after > failed.escalate_after && is_own(step));
+            let Some(next) = next else { break };
             if escalation.has_reached(failed.escalate_after, now) {
-                let next = steps.iter().find(|step| step.escalate_after > failed.escalate_after && is_own(step));
-                escalation.skipped = next.map_or(escalation.skipped, |next| next.escalate_after);
+                escalation.skipped = next.escalate_after;
+            } else if failed.delivery == StepDelivery::Subject {
+                escalation.stand_in = Some((next.escalate_after, failed.escalate_after));
             }
         }
         escalation
+    }
+
+    /// Returns when the wait of a step ends. The subject of an issue has no timer for it, so the next step takes its time.
+    pub(super) fn wait_end(self, escalate_after: Duration) -> DateTime<Utc> {
+        self.due(self.stand_in.filter(|(step, _)| *step == escalate_after).map_or(escalate_after, |(_, own)| own))
     }
 
     /// Returns when the issue escalates to a step, unless it is suspended.

@@ -128,7 +128,7 @@ impl<'a> Recipient<'a> {
                 recipient,
                 escalate_after: route.timing.escalate_after,
                 hold: None,
-                delivery: StepDelivery::Failed,
+                delivery: StepDelivery::Subject,
             });
         }
         let path = path.filter(|path| path.is_selected)?;
@@ -275,7 +275,7 @@ impl<'a> Recipient<'a> {
             return Some(Wait::Suspended(escalation.due(delay)));
         }
         if !escalation.has_reached(delay, now) {
-            return Some(Wait::Due(escalation.due(delay)));
+            return Some(Wait::Due(escalation.wait_end(delay)));
         }
         let is_queued = self.lane.has_issue(&issue.key, issue.episode) || self.state.groups.contains(&issue.key);
         let end = if let Some(Wait::EarlierStep(end)) = before { end } else { later(now, FAILING_FOR) };

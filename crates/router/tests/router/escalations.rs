@@ -286,6 +286,18 @@ async fn issue_about_a_failing_step_does_not_wait_for_that_step() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn issue_about_a_failing_second_step_reaches_the_third_at_the_time_of_the_second() {
+    let chain = Chain::new(RouteSettings::new());
+    chain.pager.always(Response::Fail(SinkErrorKind::Unauthorized));
+    let router = run(chain.router()).await;
+    router.publish(chain.world.notification("n", 0)).await;
+    wait(14 * 60).await;
+    assert_eq!(chain.phone.accepted(), ["n 0"]);
+    wait(2 * 60).await;
+    assert_eq!(chain.phone.accepted(), ["n 0", "sink-unavailable pager open"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn integration_without_issues_is_no_step() {
     let (chain, archive) = (Chain::new(RouteSettings::new()), MockSink::new("archive"));
     archive.always(Response::Fail(SinkErrorKind::Unauthorized));

@@ -10,28 +10,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_base::Random;
 
-use super::{KnownFault, Promise, Violation, outline};
+use super::{Promise, Violation, outline};
 use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, Fact, firing, kind};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Nodes, Services, Timers};
-use crate::simulation::net::schedule::{Behaviour, Destination, POLL, Schedule, ServiceKind, Step};
+use crate::simulation::net::schedule::{Behaviour, POLL, Schedule, Step};
 use crate::simulation::search::pick;
 
 #[test]
 fn reload_moves_nothing_by_more_than_a_poll() {
-    Promise { schedule, violations, known_faults: &[OWN_STEP] }.check();
+    Promise { schedule, violations, known_faults: &[] }.check();
 }
-
-const OWN_STEP: KnownFault = KnownFault {
-    situation: "a failing integration with `escalate_after` shortens the escalation of its `sink-unavailable` only at a reload",
-    example: || {
-        let destinations =
-            [0, 8, 24].map(|escalate_after| Destination { escalate_after, ..Destination::new(ServiceKind::Chat) });
-        let fails = [Step::Behave(1, Behaviour::RejectAll), Step::Fire(("Slow", "a"))];
-        Schedule::new(&destinations, &[&fails[..], &[Step::Wait(20), Step::Reload, Step::Wait(3)]].concat())
-    },
-};
 
 /// Something whose time a reload must keep. A number is the index of a destination.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,7 +107,8 @@ fn schedule(random: &mut Random) -> Schedule {
             schedule.steps.push(step);
             continue;
         };
-        let end = round + rounds;
+        // A reload moves the polls, so only one of the runs might see a shorter state.
+        let end = round + rounds.max(POLL);
         while round < end {
             let pause = (interval - round % interval).min(end - round);
             round += pause;
@@ -148,18 +139,8 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
     }
     // The later differences may follow from the first.
     let Some((round, milestone, run)) = moved.into_iter().min() else { return Vec::new() };
-    let has_earlier_delay = |to: usize| {
-        let delay = schedule.destinations[to].escalate_after;
-        schedule.destinations.iter().any(|other| (1..delay).contains(&other.escalate_after))
-    };
-    let fault = match (milestone, milestone.kind()) {
-        (Milestone::Sent(to, _), Some("sink-unavailable")) if run == "with" && has_earlier_delay(*to) => &OWN_STEP,
-        _ => {
-            let runs = [&with, &without].map(|entries| outline(entries)).join("\n");
-            return vec![Violation::New(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))];
-        }
-    };
-    vec![Violation::Known(fault)]
+    let runs = [&with, &without].map(|entries| outline(entries)).join("\n");
+    vec![Violation::New(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))]
 }
 
 /// Returns whether a milestone belongs to a `sink-unavailable` that lasts at most one poll. Only a tick opens that issue, so a
