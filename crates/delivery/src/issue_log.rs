@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidegate_event::{IssueEvent, time};
 
-use crate::Mute;
+use crate::{FormerAlert, Mute};
 
 /// Log filters contain this name.
 const TARGET: &str = "tidegate_router::issue_log";
@@ -24,6 +24,12 @@ pub fn issue_changed(issue: &IssueEvent) {
 pub(crate) fn delivered(integration: &str, issue: &IssueEvent, after: Duration) {
     let what = if issue.is_closed() { "end of the alert sent" } else { "alert sent" };
     tracing::info!(target: TARGET, integration, issue = issue.key.id(), severity = %issue.severity, after_ms = after.as_millis(), "{what}");
+}
+
+/// Logs that a pager has accepted the close of an alert with a key that is no longer configured.
+pub fn former_alert_closed(alert: &FormerAlert) {
+    let integration = alert.integration.name();
+    tracing::info!(target: TARGET, %integration, alert = alert.summary(), "closed an alert of the former key");
 }
 
 /// Logs that issues are muted.

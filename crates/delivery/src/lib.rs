@@ -56,7 +56,7 @@ pub use self::{
         record_downtime,
     },
     integration::validate_name,
-    issue_log::{issue_changed, mute_ended, mute_started},
+    issue_log::{former_alert_closed, issue_changed, mute_ended, mute_started},
     lane::{
         Action, AlertLane, BatchLane, CallResult, ClosingLane, Gate, LaneTimers, Next, Ticket, Unsaved, later,
         log_position, size, sooner,

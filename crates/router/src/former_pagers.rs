@@ -8,7 +8,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tidegate_delivery::FormerAlert;
+use tidegate_delivery::{FormerAlert, former_alert_closed};
 use tidegate_event::Name;
 use tokio::time::{Instant, sleep};
 
@@ -114,9 +114,7 @@ impl State {
         self.remove(alert);
         let earlier = self.failures.remove(&key(alert)).map_or(0, |(count, _)| count);
         let integration = alert.integration.name();
-        let Err(reason) = result else {
-            return tracing::info!(%integration, alert = alert.summary(), "closed an alert of the former key");
-        };
+        let Err(reason) = result else { return former_alert_closed(alert) };
         // The others go first, in case the service rejects only this one.
         self.alerts.push(Arc::clone(alert));
         if earlier + 1 < MAX_FAILURES {
