@@ -25,6 +25,9 @@ const FORGET_AFTER: i64 = 3_600_000;
 
 /// The detector-specific state of a resource.
 pub(crate) trait State: Default {
+    /// Whether it counts in the same way with and without an open issue.
+    const IS_INDEPENDENT_OF_ISSUE: bool = false;
+
     /// Starts counting again after missing data.
     fn reset(&mut self);
 

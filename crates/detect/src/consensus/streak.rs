@@ -19,6 +19,8 @@ pub(super) struct Streak {
 }
 
 impl State for Streak {
+    const IS_INDEPENDENT_OF_ISSUE: bool = true;
+
     fn reset(&mut self) {
         *self = Self::default();
     }

@@ -92,8 +92,8 @@ impl<T: State + Serialize + DeserializeOwned> Resources<T> {
         let progress = serde_json::from_str::<Progress<Resource, T>>(text).ok();
         let Some(progress) = progress.filter(|progress| progress.settings == settings) else { return };
         for saved in progress.resources {
-            // The issue has opened or closed after the save.
-            if self.get(&saved.resource).is_some_and(Tracked::is_open) != saved.is_open {
+            // The issue has opened or closed after the save, or the ledger holds it back because its cause is open.
+            if self.get(&saved.resource).is_some_and(Tracked::is_open) != saved.is_open && !T::IS_INDEPENDENT_OF_ISSUE {
                 continue;
             }
             self.tracker.insert(saved.resource.clone(), Tracked::default());

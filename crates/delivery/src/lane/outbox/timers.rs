@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::EpisodeId;
 
 use super::Outbox;
-use super::entry::Entry;
+use super::entry::{Entry, Episode};
 use super::rejections::Rejections;
 use super::storm::Storm;
 use crate::lane::{Subject, Ticket};
@@ -27,20 +27,36 @@ struct Failed {
     failures: u32,
     /// The end of the wait after a rejection. After a failure, the reload ends the wait.
     not_before: Option<DateTime<Utc>>,
-    rejected_at: Vec<(EpisodeId, DateTime<Utc>)>,
+    rejected: Vec<Rejected>,
+}
+
+/// An episode whose last attempt was rejected.
+#[derive(Debug)]
+struct Rejected {
+    id: EpisodeId,
+    at: DateTime<Utc>,
+    /// Its record is saved before an attempt, and so lacks that the service has never accepted it.
+    is_seen: bool,
 }
 
 impl Outbox {
     pub(in crate::lane) fn timers(&self) -> LaneTimers {
         let failed = |(id, entry): (usize, &Entry)| {
-            let rejected_at: Vec<_> = entry.episodes.iter().filter_map(|it| Some((it.id, it.rejected_at?))).collect();
+            let rejected = |it: &Episode| {
+                Some(Rejected {
+                    id: it.id,
+                    at: it.rejected_at?,
+                    is_seen: it.delivered.is_seen || entry.in_flight.is_some(),
+                })
+            };
+            let rejected: Vec<_> = entry.episodes.iter().filter_map(rejected).collect();
             let is_waiting = self.rejections.is_waiting(id);
-            (entry.failures > 0 || is_waiting || !rejected_at.is_empty()).then(|| Failed {
+            (entry.failures > 0 || is_waiting || !rejected.is_empty()).then(|| Failed {
                 id,
                 subject: entry.subject.clone(),
                 failures: entry.failures,
                 not_before: if is_waiting { entry.not_before } else { None },
-                rejected_at,
+                rejected,
             })
         };
         LaneTimers {
@@ -63,9 +79,9 @@ impl Outbox {
             self.rejections.resume(id, &mut before.rejections, failed.id);
             let entry = &mut self.entries[id];
             (entry.failures, entry.not_before) = (failed.failures, failed.not_before.map(|at| at + step));
-            for (episode, at) in failed.rejected_at {
-                if let Some(episode) = entry.episode_mut(episode) {
-                    episode.rejected_at = Some(at + step);
+            for rejected in failed.rejected {
+                if let Some(episode) = entry.episode_mut(rejected.id) {
+                    (episode.rejected_at, episode.delivered.is_seen) = (Some(rejected.at + step), rejected.is_seen);
                 }
             }
             self.report_progress(id);

@@ -15,6 +15,7 @@ pub(in crate::engine) struct IntegrationTimers {
     gate: Gate,
     lane: LaneTimers,
     drops: Option<Drops>,
+    has_accepted: bool,
     last_success: Option<DateTime<Utc>>,
     last_error: Option<(DateTime<Utc>, String)>,
 }
@@ -49,6 +50,7 @@ impl Integrations {
                 gate: state.gate.clone(),
                 lane: state.alerts.timers(),
                 drops: state.issue.drops,
+                has_accepted: state.has_accepted,
                 last_success: state.results.last_success,
                 last_error: state.results.last_error.clone(),
             };
@@ -65,6 +67,7 @@ impl Integrations {
         state.gate.resume(before.gate, step, now);
         state.alerts.resume(before.lane, step, now);
         state.issue.drops = before.drops.map(|drops| drops.shifted(step));
+        state.has_accepted = before.has_accepted;
         state.results.last_success = before.last_success.map(|at| at + step);
         state.results.last_error = before.last_error.map(|(at, why)| (at + step, why));
         true
