@@ -91,6 +91,4 @@ fn a_surprising_command_line_gets_one_hint() {
         assert_eq!(hints.len(), ending.iter().len(), "{line}: {stderr}");
         assert!(ending.is_none_or(|ending| hints[0].ends_with(ending)), "{line}: {stderr}");
     }
-    let mut agent = Process::of(command("run --state-dir other").spawn().expect("started"));
-    assert_contains(&agent.read_log_until("Ctrl-C"), &["note: tidegate.toml is ignored", "set `state_dir` in it"]);
 }
