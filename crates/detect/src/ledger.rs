@@ -126,7 +126,7 @@ impl Ledger {
         self.is_steady = is_steady;
     }
 
-    /// Records the start of the measurements. A problem that is there at the first one continues its alert in a pager.
+    /// Records a start with an empty or outdated state. A problem of the first measurement continues its alert in a pager.
     #[doc(hidden)]
     pub fn set_started_at(&mut self, now: DateTime<Utc>) {
         self.onsets.start(now);

@@ -47,7 +47,7 @@ pub enum Fate {
     Replaced,
     /// Its issues have closed.
     Resolved,
-    /// It needs no close: an integration with the same key continues it, or its route sends no closes.
+    /// It needs no close: a present integration continues it, or its route sends no closes.
     Left,
 }
 
@@ -141,15 +141,16 @@ impl FormerAlert {
 
     fn relation(&self, pager: &Integration, progress: Progress<'_>) -> Relation {
         let shares_ids = pager.profile().has_shared_ids() && self.integration.profile().has_shared_ids();
-        let has_other_alert = || {
-            let ids = [&self.receipt, &progress.delivered().receipt].map(|it| it.as_ref().and_then(Receipt::alert_id));
-            is_confirmed(progress) && matches!(ids, [Some(former), Some(present)] if former != present)
-        };
-        match pager.has_key_of(&self.integration) {
-            true if progress.is_unseen() => Relation::MaybeSame,
-            true => Relation::Continued,
-            false if shares_ids && !has_other_alert() => Relation::MaybeSame,
-            false => Relation::Other,
+        let ids = [&self.receipt, &progress.delivered().receipt].map(|it| it.as_ref().and_then(Receipt::alert_id));
+        match (pager.has_key_of(&self.integration), ids) {
+            (true, _) if progress.is_unseen() => Relation::MaybeSame,
+            (true, _) => Relation::Continued,
+            (false, _) if !shares_ids => Relation::Other,
+            (false, [Some(former), Some(present)]) if is_confirmed(progress) && former == present => {
+                Relation::Continued
+            }
+            (false, [Some(_), Some(_)]) if is_confirmed(progress) => Relation::Other,
+            (false, _) => Relation::MaybeSame,
         }
     }
 

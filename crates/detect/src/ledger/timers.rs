@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{IssueKey, Severity};
 
 use super::Ledger;
+use super::onsets::Onsets;
 
 /// The timers of a ledger.
 #[derive(Debug)]
@@ -16,6 +17,7 @@ pub struct LedgerTimers {
     recoveries: Vec<(IssueKey, DateTime<Utc>)>,
     /// The recent closes. An issue that returns after one is unstable.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
+    onsets: Onsets,
 }
 
 impl Ledger {
@@ -24,12 +26,18 @@ impl Ledger {
     pub fn timers(&self) -> LedgerTimers {
         let falls = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.lower?))).collect();
         let recoveries = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.gone.as_ref()?.0)));
-        LedgerTimers { falls, recoveries: recoveries.collect(), closed_at: self.closed_at.clone() }
+        LedgerTimers {
+            falls,
+            recoveries: recoveries.collect(),
+            closed_at: self.closed_at.clone(),
+            onsets: self.onsets.clone(),
+        }
     }
 
     /// Continues the timers of the ledger from before a reload.
     #[doc(hidden)]
-    pub fn resume_timers(&mut self, LedgerTimers { falls, recoveries, closed_at }: LedgerTimers) {
+    pub fn resume_timers(&mut self, LedgerTimers { falls, recoveries, closed_at, onsets }: LedgerTimers) {
+        self.onsets = onsets;
         for (key, lower @ (severity, _)) in falls {
             if let Some(entry) = self.open.get_mut(&key).filter(|entry| severity < entry.last.severity) {
                 entry.lower = Some(lower);

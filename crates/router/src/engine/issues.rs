@@ -114,7 +114,6 @@ impl Issues {
         let mut ledger = Ledger::new(parts.random.fork());
         *ledger.labels_mut() = std::mem::take(&mut parts.labels);
         ledger.set_steady_issues(parts.has_steady_issues);
-        ledger.set_started_at(parts.clock.now());
         ledger.set_invocation(parts.invocation.clone());
         // Before the issues, because each call reads all of them.
         for (resource, why) in &catalog.retired {
@@ -136,6 +135,11 @@ impl Issues {
         ledger.restore(issues.filter(|issue| !issue.is_closed() && !is_group(&issue.key)).cloned());
         if may_be_restored {
             ledger.repeat_open();
+        }
+        // After an ordinary restart, the state shows that a problem without an issue has not paged.
+        let has_run_before = catalog.settings.is_some() || last_event.or(progress.last_saved_at()).is_some();
+        if may_be_restored || !has_run_before {
+            ledger.set_started_at(parts.clock.now());
         }
         let coverage =
             CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)).with_overrides(&parts.detectors);

@@ -26,6 +26,7 @@ struct ServiceState {
     /// The account or the key, the ID, and the key that has created it.
     open: Vec<(String, String, String)>,
     revoked: Vec<&'static str>,
+    refusals: usize,
 }
 
 struct Pager {
@@ -65,6 +66,7 @@ impl Sink for Pager {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut state = self.service.state();
         if state.revoked.contains(&self.key) {
+            state.refusals += 1;
             return Err(SinkError::new(SinkErrorKind::Unauthorized, "unknown key"));
         }
         let Event::Issue(issue) = &*batch[0].event else { panic!("{batch:?}") };
@@ -151,6 +153,17 @@ async fn each_issue_keeps_one_open_alert_until_it_closes() {
             assert_eq!(service.open(), [""; 0], "{case}");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_former_key_is_not_used_once_the_new_one_has_continued_its_alerts() {
+    let service = Service::with_shared_ids();
+    let (former, present) = (service.pager("pager", "a1", single()), service.pager("pager", "a2", single()));
+    let agent = Agent::start(&former).await.reload(&former, Some(&present)).await;
+    service.state().revoked.push("a1");
+    agent.set_levels(0.1).await;
+    assert_eq!(service.open(), [""; 0]);
+    assert_eq!(service.state().refusals, 0);
 }
 
 #[tokio::test(start_paused = true)]

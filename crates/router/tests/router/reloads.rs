@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use tidegate_event::internal::Onset;
 use tidegate_router::{Health, Integration, Policy, RouterBuilder};
 use tidegate_sink::SinkErrorKind;
 
-use crate::alerts::{alert, ending, submit};
+use crate::alerts::{alert, ending, last, submit};
 use crate::feed::Feed;
 use crate::listeners::{Channel, Mode, Service};
 use crate::mock_sink::{MockSink, Response};
@@ -53,6 +54,30 @@ async fn alert_expires_at_its_end_but_a_restart_gives_its_sender_time() {
     router.stop().await;
     let router = reload_for(280, run(world.router()).await, || world.router()).await;
     assert!(has(&router, "Slow").await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn problem_from_before_a_reload_or_a_restart_is_still_new() {
+    for is_reload in [true, false] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let builder = || world.router().with_integration(integration("ops", &sink));
+        let (router, mut old) = (run(builder()).await, alert(&world, "Old", "a", ""));
+        old.starts_at = Some(world.now() - Duration::from_secs(1));
+        submit(&router, &[&old]).await;
+        assert_eq!(Onset::of(&last(&sink)), Onset::BeforeFirstMeasurement);
+        wait(30).await;
+        let (began_at, mut new) = (world.now(), alert(&world, "New", "a", ""));
+        new.starts_at = Some(began_at);
+        wait(30).await;
+        let router = if is_reload {
+            reload(router, builder()).await
+        } else {
+            router.stop().await;
+            run(builder()).await
+        };
+        submit(&router, &[&new]).await;
+        assert!(Onset::of(&last(&sink)).is_after(began_at - Duration::from_secs(1)), "reload: {is_reload}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

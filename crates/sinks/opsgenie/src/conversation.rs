@@ -87,8 +87,8 @@ impl Change {
 enum Next {
     /// Looks up the alert, after this many earlier lookups.
     Lookup(usize),
-    /// Looks up the alert after its creation.
-    Check,
+    /// Looks up the alert after its creation, and after this many failed lookups.
+    Check(usize),
     /// Looks up an alert until its close is applied, after this many earlier lookups.
     AwaitClose(usize),
     Change(Change),
@@ -136,6 +136,8 @@ pub(crate) struct Conversation<'a> {
     replacing: Option<String>,
     replacement: Replacement,
     has_replaced_older: bool,
+    /// Whether the close before a new page has found its alert closed already.
+    has_missed_close: bool,
     context: Context<'a>,
     next: Next,
     /// The wait before the next request.
@@ -189,7 +191,7 @@ impl<'a> Conversation<'a> {
             // request that takes an acknowledgement back.
             _ if pages_again => (Next::Change(Change::Close), &[]),
             (true, _) if failed_checks.is_some_and(|failed| failed < MAX_FAILED_CHECKS) => {
-                (Next::Check, if issue.sequence > 1 { update } else { &[] })
+                (Next::Check(0), if issue.sequence > 1 { update } else { &[] })
             }
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
@@ -212,6 +214,7 @@ impl<'a> Conversation<'a> {
             needs_check: false,
             replacing: prior.as_ref().and_then(|prior| prior.replacing.clone()),
             replacement: Replacement::None,
+            has_missed_close: false,
             has_replaced_older: prior.as_ref().is_some_and(|prior| prior.has_replaced_older),
             prior,
             context,
@@ -232,7 +235,7 @@ impl<'a> Conversation<'a> {
         self.after = Duration::ZERO;
         match self.next {
             Next::Lookup(lookups) => self.handle_lookup(lookups, response).map(|()| None),
-            Next::Check => self.handle_check(response),
+            Next::Check(checks) => Ok(self.handle_check(checks, response)),
             Next::AwaitClose(lookups) => self.handle_awaited_close(lookups, response).map(|()| None),
             Next::Change(change) => self.handle_change(change, response),
             Next::Poll { round, index } => self.handle_poll(round, index, response),
@@ -310,8 +313,11 @@ impl<'a> Conversation<'a> {
         if self.replacement == Replacement::Closing {
             return self.finish_replacing_close();
         }
-        // A crash may have lost the receipt of a later alert with this alias.
-        if self.results.has_closed_by_id && self.results.not_open && self.maybe_applied {
+        // A crash may have lost the receipt of a later alert with this alias. Before a new page, the check finds that alert:
+        // a close by the alias could hit the one with which another integration has just paged.
+        let has_missed_close = self.results.has_closed_by_id && self.results.not_open && self.maybe_applied;
+        self.has_missed_close |= has_missed_close;
+        if has_missed_close && self.issue.is_closed() {
             (self.alert_id, self.results) = (None, Results::default());
             self.next = Next::Change(Change::Close);
             return None;
@@ -358,7 +364,7 @@ impl<'a> Conversation<'a> {
             return self.rejection().map(Outcome::Rejected);
         }
         if self.needs_check {
-            self.next = Next::Check;
+            self.next = Next::Check(0);
             return None;
         }
         if self.send_next_change() {

@@ -78,6 +78,7 @@ pub(crate) struct ShownAlert {
     /// The episode that has created it.
     pub(crate) episode: Option<String>,
     pub(crate) count: Option<u64>,
+    pub(crate) is_acknowledged: bool,
     pub(crate) priority: Option<String>,
     pub(crate) created_at: Option<DateTime<Utc>>,
 }
@@ -91,6 +92,7 @@ impl ShownAlert {
             id: text(&alert["id"]).filter(|id| is_id(id)),
             episode: text(&alert["details"]["episode"]).or_else(|| text(&alert["extraProperties"]["episode"])),
             count: alert["count"].as_u64(),
+            is_acknowledged: alert["acknowledged"] == true,
             priority: text(&alert["priority"]),
             created_at: alert["createdAt"].as_str().and_then(|at| time::parse(at).ok()),
         }

@@ -12,7 +12,7 @@ use tidegate_base::Revealed;
 use tidegate_event::internal::Onset;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice};
 use tidegate_http::{Dialect as _, Progress, Step, date};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
 use crate::payload::{self, Detail, KEY_HASH, dedup_key, key_hash};
 use crate::receipt::{Acknowledged, Incident};
@@ -25,6 +25,9 @@ const PAUSE: Duration = Duration::from_secs(3);
 
 /// The most incidents with the key of an issue whose alerts a delivery looks up. Each service has one at most.
 const MAX_LOOKUPS: usize = 5;
+
+/// The waits before a lookup that the service has answered with a server error is repeated.
+const LOOKUP_WAITS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(5)];
 
 /// The rule that classifies the response to an event.
 type Interpret = fn(&Response<Bytes>, &str, DateTime<Utc>) -> Reply;
@@ -65,6 +68,8 @@ pub(crate) struct Conversation<'a> {
     now: DateTime<Utc>,
     /// The wait before the next request.
     after: Duration,
+    /// Whether a lookup has failed, so that an older incident may have absorbed the trigger.
+    is_unchecked: bool,
 }
 
 impl<'a> Conversation<'a> {
@@ -76,7 +81,8 @@ impl<'a> Conversation<'a> {
         responses: &'a [Response<Bytes>],
         now: DateTime<Utc>,
     ) -> Result<Self, SinkError> {
-        Ok(Self { dialect, delivery, issue, fields, key: dialect.key()?, responses, now, after: Duration::ZERO })
+        let key = dialect.key()?;
+        Ok(Self { dialect, delivery, issue, fields, key, responses, now, after: Duration::ZERO, is_unchecked: false })
     }
 
     pub(crate) fn run(mut self) -> Result<Option<Receipt>, Stop> {
@@ -99,6 +105,10 @@ impl<'a> Conversation<'a> {
         };
         match self.issue.acknowledgement() {
             Some(acknowledgement) => self.acknowledge(incident, acknowledgement),
+            None if self.is_unchecked => {
+                let note = "the lookup has failed; if an older incident is still open, this has paged nobody";
+                Ok(incident.receipt().map(|receipt| receipt.with_note(note)))
+            }
             None => Ok(incident.receipt()),
         }
     }
@@ -131,6 +141,7 @@ impl<'a> Conversation<'a> {
         let incident = self.open(Incident { needs_check: rest.is_some(), ..self.opening() })?;
         // A request to a failing API would delay the next pages. The poller can change the flag between two steps.
         let is_usable = |rest: &&RestApi| !self.responses.is_empty() || !rest.is_failing.load(Ordering::Relaxed);
+        self.is_unchecked = rest.is_some_and(|rest| !is_usable(&rest));
         let Some(rest) = rest.filter(is_usable) else { return Ok(incident) };
         self.after = Duration::ZERO;
         if !self.has_older_incident(rest)? {
@@ -169,8 +180,18 @@ impl<'a> Conversation<'a> {
         if let Some(progress) = self.opening().receipt() {
             request.extensions_mut().insert(Progress(progress));
         }
-        let response = self.response(request)?;
-        Ok(rest.read(response, self.now).ok())
+        let mut waits = LOOKUP_WAITS.into_iter();
+        loop {
+            let response = self.response(request.clone())?;
+            match (rest.read(response, self.now), waits.next()) {
+                (Ok(page), _) => return Ok(Some(page)),
+                (Err(error), Some(wait)) if error.kind() == SinkErrorKind::Unavailable => self.after = wait,
+                (Err(_), _) => {
+                    self.is_unchecked = true;
+                    return Ok(None);
+                }
+            }
+        }
     }
 
     /// Opens a new incident in place of the open one. An acknowledged incident notifies nobody again, and the Events API

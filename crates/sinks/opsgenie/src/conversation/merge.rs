@@ -3,6 +3,8 @@
 //! The service adds a creation to the open alert with the same alias, and notifies nobody. Such an alert remains after a lost
 //! state, and while the service has not yet applied its close.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use chrono::TimeDelta;
 use http::Response;
@@ -13,7 +15,9 @@ use super::{Change, Conversation, MAX_WAIT, Next, Results, SLOW_POLLS};
 use crate::fields;
 use crate::response::{Lookup, ShownAlert};
 
-/// The most attempts that fail in the check. The page was sent, so a broken lookup must not keep it failing.
+/// The waits before a check that the service has answered with an error is repeated.
+const CHECK_WAITS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(5)];
+/// The most attempts whose check gets no response. The page was sent, so a broken lookup must not keep it failing.
 pub(super) const MAX_FAILED_CHECKS: u8 = 2;
 /// The largest expected difference between the clocks of the service and the machine.
 const SKEW: TimeDelta = TimeDelta::minutes(1);
@@ -26,6 +30,8 @@ pub(super) enum Replacement {
     Created,
     /// The same alert has absorbed the second creation too.
     Failed,
+    /// The lookups have failed, so it is unknown whether an alert has absorbed the creation.
+    Unchecked,
 }
 
 /// The meaning of an alert with the alias of the issue.
@@ -40,21 +46,31 @@ enum Found {
 }
 
 impl Conversation<'_> {
-    /// Handles the lookup after a creation.
-    pub(super) fn handle_check(&mut self, response: &Response<Bytes>) -> Result<Option<Outcome>, SinkError> {
+    /// Handles the lookup after a creation. An error never fails the delivery, because the page may have been sent.
+    pub(super) fn handle_check(&mut self, checks: usize, response: &Response<Bytes>) -> Option<Outcome> {
         self.needs_check = false;
         match self.context.classifier.lookup(response) {
-            Lookup::Open(alert) if self.starts_replacement(&alert) => return Ok(None),
+            Lookup::Open(alert) if self.starts_replacement(&alert) => return None,
             Lookup::Open(alert) => self.alert_id = alert.id.or(self.alert_id.take()),
             // The late close has followed the creation.
             Lookup::Closed(alert) if self.starts_replacement(&alert) => {
                 self.create_replacement();
-                return Ok(None);
+                return None;
             }
-            Lookup::Failed(error) if error.kind() != SinkErrorKind::Unconfirmed => return Err(error.of_edit()),
+            Lookup::Failed(error) if error.kind() != SinkErrorKind::Unconfirmed => {
+                let wait = CHECK_WAITS.get(checks).map(|own| error.retry_after().unwrap_or_default().max(*own));
+                if let Some(wait) =
+                    wait.filter(|wait| CHECK_WAITS.last() >= Some(wait) && self.waited + *wait <= MAX_WAIT)
+                {
+                    self.wait(wait);
+                    self.next = Next::Check(checks + 1);
+                    return None;
+                }
+                self.replacement = Replacement::Unchecked;
+            }
             Lookup::Closed(_) | Lookup::Absent | Lookup::Refused | Lookup::Failed(_) => {}
         }
-        Ok(self.finish())
+        self.finish()
     }
 
     /// Makes the close of `alert` the next request, if it swallows the page. Returns whether it does.
@@ -84,7 +100,15 @@ impl Conversation<'_> {
         let is_known = checked.is_some_and(|prior| prior.alert_id.as_deref() == Some(id));
         match Some(id) {
             id if id == self.replacing.as_deref() => Found::Replaced,
-            _ if is_known || !self.is_of_other_episode(alert) => Found::Current,
+            _ if is_known => Found::Current,
+            // A crash may have lost the receipt of a later alert of this episode.
+            _ if self.has_missed_close
+                && (alert.is_acknowledged || self.has_lower_priority(alert))
+                && alert.count > Some(1) =>
+            {
+                Found::Older
+            }
+            _ if !self.is_of_other_episode(alert) => Found::Current,
             _ if self.has_lower_priority(alert) || self.is_of_earlier_problem(alert) => Found::Older,
             _ => Found::Current,
         }

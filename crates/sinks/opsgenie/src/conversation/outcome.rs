@@ -32,6 +32,9 @@ impl Conversation<'_> {
             Replacement::None | Replacement::Closing => None,
             Replacement::Created => Some("an older alert was still open; a new alert has replaced it"),
             Replacement::Failed => Some("added to an older alert; this may have paged nobody"),
+            Replacement::Unchecked => {
+                Some("the lookup has failed; if an older alert is still open, this has paged nobody")
+            }
         };
         let notes: Vec<String> = responders.into_iter().chain(replacement.map(str::to_owned)).chain(rejected).collect();
         let with_notes =

@@ -29,7 +29,7 @@ impl Conversation<'_> {
         };
         let (method, path, body) = match self.next {
             Next::Lookup(_) => (Method::GET, alert(""), None),
-            Next::Check | Next::AwaitClose(_) => (Method::GET, exact(""), None),
+            Next::Check(_) | Next::AwaitClose(_) => (Method::GET, exact(""), None),
             Next::Poll { index, .. } => {
                 let id = self.queued.get(index).map(|(_, id)| id.as_str()).unwrap_or_default();
                 (Method::GET, status_path(id), None)
@@ -99,7 +99,7 @@ impl Conversation<'_> {
         let receipt = match self.next {
             Next::Change(Change::Create) => creating(),
             Next::Change(Change::Close) if self.replacement == Replacement::Closing => creating(),
-            Next::Check => {
+            Next::Check(_) => {
                 let earlier = self.prior.as_ref().and_then(|prior| prior.failed_checks).unwrap_or(0);
                 AlertReceipt { failed_checks: Some(earlier.saturating_add(1)), ..created() }
             }

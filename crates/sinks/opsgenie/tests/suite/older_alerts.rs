@@ -174,6 +174,37 @@ fn without_details_a_raised_count_proves_an_older_alert_only_in_the_first_attemp
 }
 
 #[test]
+fn a_lookup_with_an_error_is_repeated_twice_and_fails_no_page() {
+    let open = sample::delivery(new(episode(60).open()));
+    let older =
+        || response(200, &json!({ "id": "older", "status": "open", "details": { "episode": sample::episode(0) } }));
+    for status in [429, 500] {
+        let failed = || response(status, &json!({ "message": "no", "requestId": "r" }));
+        assert_eq!(path(&jsm(), &open, &[queued(), applied(), failed(), failed(), older()]), "POST /older/close");
+        let unchecked = outcome(&jsm(), &open, &[queued(), applied(), failed(), failed(), failed()]);
+        assert!(note(&unchecked).contains("the lookup has failed"), "{status}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rise_keeps_the_page_of_another_integration_and_replaces_a_forgotten_alert() {
+    for (later, alerts) in [(Severity::Critical, 2), (Severity::Warning, 3)] {
+        let service = service(Flavor::Opsgenie);
+        let (lane, disk) = (lane(Flavor::Opsgenie, &service), episode(0));
+        let at = |severity| sample::delivery(IssueEvent { severity, ..disk.open() });
+        let Outcome::Accepted(Some(receipt)) = deliver(&lane.sink, &at(Severity::Warning)).await else {
+            panic!("no receipt")
+        };
+        assert!(service.close(&service.alerts()[0].id));
+        deliver(&lane.sink, &at(later)).await;
+        let rise = at(Severity::Critical).with_prior(receipt).with_maybe_applied();
+        assert!(is_accepted(&deliver(&lane.sink, &rise).await));
+        let all = service.alerts();
+        assert_eq!((all.len(), &*all[alerts - 1].priority, all[alerts - 1].is_open()), (alerts, "P1", true), "{later}");
+    }
+}
+
+#[test]
 fn a_refused_lookup_changes_nothing() {
     for dialect in [opsgenie(), jsm()] {
         for status in [200, 302, 400, 401, 403, 404, 405] {

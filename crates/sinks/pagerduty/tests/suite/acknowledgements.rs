@@ -4,17 +4,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use serde_json::json;
 use tidegate_base::Secret;
 use tidegate_event::internal::Onset;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice, Stability};
+use tidegate_harness::delivery::outcome;
 use tidegate_harness::pager::Lane;
 use tidegate_harness::simulation::world::{Level, World};
 use tidegate_http::HttpSink;
+use tidegate_sink::Outcome;
 use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample::{self, Episode};
+use tidegate_testkit::server::json as response;
 
-use crate::common::{KEY, body, service};
+use crate::common::{KEY, body, ok, service};
 
 const API_KEY: &str = "u+s3cret0123456789ab";
 
@@ -70,6 +74,20 @@ async fn an_incident_that_was_acknowledged_before_the_problem_began_is_replaced_
             assert_eq!(lane.states(), expected, "{api_key} {onset:?} {lost}");
         }
     }
+}
+
+#[test]
+fn a_lookup_is_repeated_twice_after_a_server_error_and_its_failure_is_noted() {
+    let lane = new_lane(Some(API_KEY));
+    let notes = |lookups: &[u16]| {
+        let lookups = lookups.iter().map(|status| response(*status, &json!({ "incidents": [], "more": false })));
+        let responses: Vec<_> = std::iter::once(ok()).chain(lookups).collect();
+        match outcome(lane.sink.dialect(), &sample::delivery(sample::issue()), &responses) {
+            Outcome::Accepted(Some(receipt)) => receipt.note().is_some(),
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!([&[500, 500, 200][..], &[500, 500, 500], &[429]].map(notes), [false, true, true]);
 }
 
 #[tokio::test(start_paused = true)]
