@@ -13,8 +13,10 @@ const MAX_ADDRESSES: usize = 4_096;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RefusalCause {
-    /// The token is missing, wrong or unreadable.
+    /// The sender's token is missing or wrong.
     Token,
+    /// The server cannot read its own token.
+    UnreadableToken,
     /// The sender has used HTTP on a port with TLS.
     PlainHttp,
     /// The sender has used TLS on a port without it.
@@ -24,11 +26,12 @@ pub enum RefusalCause {
 }
 
 impl RefusalCause {
-    /// Returns whether the server has seen the request. Otherwise the client may not have been a sender of alerts.
-    pub(crate) fn is_of_post(self) -> bool {
+    /// Returns the number of attempts that open an issue. A person who tries a command must page nobody.
+    pub(crate) fn attempts(self) -> u32 {
         match self {
-            Self::Token | Self::PlainHttp => true,
-            Self::UnexpectedTls | Self::Handshake => false,
+            Self::Token | Self::UnreadableToken | Self::PlainHttp => 2,
+            // The server has not seen the request, so the client may not have been a sender of alerts.
+            Self::UnexpectedTls | Self::Handshake => 3,
         }
     }
 }

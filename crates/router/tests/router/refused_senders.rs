@@ -62,6 +62,7 @@ async fn open(router: &Running) -> Vec<String> {
 async fn issue_has_the_remedy_for_its_cause_and_only_that_senders_alerts_stay_open() {
     for (cause, remedy) in [
         (RefusalCause::Token, "`token` of `[intake]`"),
+        (RefusalCause::UnreadableToken, "Restore the file"),
         (RefusalCause::PlainHttp, "`scheme: https`"),
         (RefusalCause::UnexpectedTls, "`tls_certificate`"),
         (RefusalCause::Handshake, "trusts its CA"),
@@ -162,13 +163,26 @@ async fn second_program_on_the_address_opens_nothing_while_posts_are_accepted() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_failed_handshake_opens_nothing_but_one_refused_post_does() {
-    for (cause, is_open) in [(RefusalCause::Handshake, false), (RefusalCause::Token, true)] {
+async fn a_person_who_tries_a_command_opens_nothing() {
+    for (cause, needed) in [(RefusalCause::Token, 2), (RefusalCause::Handshake, 3)] {
         let (_setup, router) = Setup::start().await;
-        refuse(&router, SENDER, cause, 10).await;
-        wait(120).await;
-        assert_eq!(open(&router).await.contains(&ISSUE.to_owned()), is_open, "{cause:?}");
+        for attempt in 1..=needed {
+            refuse(&router, SENDER, cause, 20).await;
+            wait(100).await;
+            assert_eq!(open(&router).await.contains(&ISSUE.to_owned()), attempt == needed, "{cause:?} {attempt}");
+        }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_sender_has_one_issue() {
+    let (setup, router) = Setup::start().await;
+    for _ in 0..4 {
+        refuse(&router, SENDER, RefusalCause::Token, 10).await;
+        wait(350).await;
+    }
+    assert_eq!(open(&router).await, ["Down", ISSUE]);
+    assert!(setup.sink.accepted().iter().all(|event| !event.ends_with("closed")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -90,7 +90,10 @@ pub(crate) async fn read(
         // A forwarded request has the address of the standby.
         (Some(_), _) | (None, None) => None,
     };
-    let report = |_: &Refusal| sender.into_iter().for_each(|address| refused.add(address, RefusalCause::Token));
+    let report = |refusal: &Refusal| {
+        let cause = if refusal.code.is_server_error() { RefusalCause::UnreadableToken } else { RefusalCause::Token };
+        sender.into_iter().for_each(|address| refused.add(address, cause));
+    };
     gate.authorize(&head).await.inspect_err(report)?;
     let (body, permit) = gate.read_authorized(&head, body, MAX_BODY_MIB).await?;
     Ok((body, sender, permit))

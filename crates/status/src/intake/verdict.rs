@@ -27,9 +27,9 @@ impl Verdict {
                  use a new id or a higher revision",
                 quoted(id)
             )),
-            Self::NoRecipient(reason) => {
-                Some(format!("{reason}; add one that does, such as a chat, and send the notification again"))
-            }
+            Self::NoRecipient(reason) => Some(format!(
+                "{reason}; change a filter or add an integration such as a chat, and send the notification again"
+            )),
         }
     }
 }

@@ -63,9 +63,12 @@ async fn only_refused_senders_of_alerts_are_reported() {
     let handle = router().handle();
     let plain = Server::with(status(handle.clone())).await;
     let encrypted = Server::with(status(handle.clone()).with_tls(tls())).await;
+    let missing = Notifications::new().with_token(Secret::from_file("/missing/token"));
+    let unreadable = Server::with(status(handle.clone()).with_notifications(missing)).await;
     let without_alerts = Server::with(Status::new(handle.clone()).with_tls(tls())).await;
     for (server, bytes, expected) in [
         (&plain, POST, Some(RefusalCause::Token)),
+        (&unreadable, POST, Some(RefusalCause::UnreadableToken)),
         (&plain, HELLO, Some(RefusalCause::UnexpectedTls)),
         (&plain, GET, None),
         (&encrypted, POST, Some(RefusalCause::PlainHttp)),

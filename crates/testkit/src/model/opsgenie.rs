@@ -347,7 +347,10 @@ impl Opsgenie {
         let found = match (operation, subject) {
             ("count", _) => Some(json!({ "count": self.queue.alerts.iter().filter(|alert| alert.is_open()).count() })),
             ("status", Subject::Id(id)) => self.queue.status(id),
-            ("get", _) => self.queue.find(subject).map(|alert| alert.to_json()),
+            ("get", _) => {
+                let alert = self.queue.find(subject).cloned();
+                alert.map(|alert| alert.to_json(self.queue.acknowledged.contains(&alert.id)))
+            }
             _ => None,
         };
         match (found, operation) {

@@ -188,7 +188,9 @@ fn a_lookup_with_an_error_is_repeated_twice_and_fails_no_page() {
 
 #[tokio::test(start_paused = true)]
 async fn a_rise_keeps_the_page_of_another_integration_and_replaces_a_forgotten_alert() {
-    for (later, alerts) in [(Severity::Critical, 2), (Severity::Warning, 3)] {
+    for (later, is_acknowledged, alerts) in
+        [(Severity::Critical, false, 2), (Severity::Warning, false, 3), (Severity::Critical, true, 3)]
+    {
         let service = service(Flavor::Opsgenie);
         let (lane, disk) = (lane(Flavor::Opsgenie, &service), episode(0));
         let at = |severity| sample::delivery(IssueEvent { severity, ..disk.open() });
@@ -196,7 +198,8 @@ async fn a_rise_keeps_the_page_of_another_integration_and_replaces_a_forgotten_a
             panic!("no receipt")
         };
         assert!(service.close(&service.alerts()[0].id));
-        deliver(&lane.sink, &at(later)).await;
+        let other = IssueEvent { severity: later, ..disk.open() };
+        deliver(&lane.sink, &sample::delivery(if is_acknowledged { sample::acknowledged(other) } else { other })).await;
         let rise = at(Severity::Critical).with_prior(receipt).with_maybe_applied();
         assert!(is_accepted(&deliver(&lane.sink, &rise).await));
         let all = service.alerts();

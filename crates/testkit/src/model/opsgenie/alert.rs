@@ -63,7 +63,7 @@ impl OpsgenieAlert {
         self.created["details"]["episode"].as_str()
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub(super) fn to_json(&self, is_acknowledged: bool) -> Value {
         json!({
             "id": self.id,
             "alias": self.alias,
@@ -72,6 +72,7 @@ impl OpsgenieAlert {
             "priority": self.priority,
             "status": if self.is_open() { "open" } else { "closed" },
             "count": self.count,
+            "acknowledged": is_acknowledged,
             "details": self.created["details"],
         })
     }

@@ -30,8 +30,10 @@ const WAIT: TimeDelta = TimeDelta::seconds(90);
 const LONGEST_INTERVAL: TimeDelta = TimeDelta::seconds(150);
 /// How much later than usual a post may arrive.
 const MARGIN: TimeDelta = TimeDelta::seconds(15);
-/// How long handshakes must keep failing. A single client of the status page must not open the issue.
-const REPEATED: TimeDelta = TimeDelta::seconds(30);
+/// The refusals within this time are one attempt.
+const ONE_ATTEMPT: TimeDelta = TimeDelta::seconds(30);
+/// The longest time between two attempts that count together, such as those of a cron job.
+const LONGEST_PAUSE: TimeDelta = TimeDelta::minutes(20);
 
 #[derive(Default)]
 pub(super) struct Addresses(BTreeMap<IpAddr, Known>);
@@ -60,9 +62,32 @@ struct Refusals {
     last: DateTime<Utc>,
     /// `None` after a restart, until the next refusal.
     cause: Option<RefusalCause>,
-    /// Whether one of them was certainly a post of alerts.
-    has_post: bool,
+    /// The number of attempts, and the start of the last one.
+    attempts: (u32, DateTime<Utc>),
+    /// The longest time between two refusals.
+    longest_pause: TimeDelta,
     stage: Stage,
+}
+
+impl Refusals {
+    fn new(since: DateTime<Utc>, now: DateTime<Utc>, stage: Stage) -> Self {
+        Self { since, last: now, cause: None, attempts: (1, now), longest_pause: TimeDelta::zero(), stage }
+    }
+
+    fn add(&mut self, now: DateTime<Utc>) {
+        self.longest_pause = self.longest_pause.max(now - std::mem::replace(&mut self.last, now));
+        if now - self.attempts.1 >= ONE_ATTEMPT {
+            self.attempts = (self.attempts.0.saturating_add(1), now);
+        }
+    }
+
+    /// Returns the time without an attempt after which the sender has stopped trying.
+    fn quiet_time(&self) -> TimeDelta {
+        match self.stage {
+            Stage::Suspected | Stage::Holding => LONGEST_PAUSE,
+            Stage::Reported => (self.longest_pause * 2).clamp(STEADY, LONGEST_PAUSE * 2),
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -111,7 +136,7 @@ impl Addresses {
             let (Some(address), Origin::Own) = (address, issue.key.origin()) else { continue };
             let since = issue.began_at();
             all.entry(address).or_insert_with(|| Known::new(since)).refusals =
-                Some(Refusals { since, last: now, cause: None, has_post: true, stage: Stage::Reported });
+                Some(Refusals::new(since, now, Stage::Reported));
         }
         Ok(Self(all))
     }
@@ -157,10 +182,8 @@ impl Addresses {
     /// Records a refusal, unless the address was never accepted.
     pub(super) fn refuse(&mut self, address: IpAddr, cause: RefusalCause, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(known) = self.0.get_mut(&address) else { return };
-        let first = Refusals { since: now, last: now, cause: None, has_post: false, stage: Stage::Suspected };
-        let refusals = known.refusals.get_or_insert(first);
-        refusals.last = now;
-        refusals.has_post |= cause.is_of_post();
+        let refusals = known.refusals.get_or_insert_with(|| Refusals::new(now, now, Stage::Suspected));
+        refusals.add(now);
         if refusals.cause.replace(cause) != Some(cause) && refusals.stage == Stage::Reported {
             effects.reports.push(report(address, cause, refusals.since));
         }
@@ -170,17 +193,17 @@ impl Addresses {
     pub(super) fn check(&mut self, now: DateTime<Utc>, effects: &mut Effects) {
         for (&address, known) in &mut self.0 {
             let Some(refusals) = &mut known.refusals else { continue };
-            let has_stopped = now - refusals.last >= STEADY;
+            let has_stopped = now - refusals.last >= refusals.quiet_time();
             let is_certain = now - refusals.since >= WAIT.max(known.interval + MARGIN)
-                && (refusals.has_post || refusals.last - refusals.since >= REPEATED);
+                && refusals.cause.is_some_and(|cause| refusals.attempts.0 >= cause.attempts());
             match refusals.stage {
                 Stage::Reported if has_stopped => {
-                    known.refusals = None;
                     let cause = format!(
                         "The sender at {address} has not tried to post for {} minutes. Unless it was corrected, its next \
                          alerts are refused too.",
-                        STEADY.num_minutes()
+                        refusals.quiet_time().num_minutes()
                     );
+                    known.refusals = None;
                     effects.reports.push((key(address), Condition::cleared(cause)));
                 }
                 Stage::Suspected | Stage::Holding if has_stopped => known.refusals = None,
@@ -213,6 +236,7 @@ impl Addresses {
             if let Some(refusals) = &mut known.refusals {
                 refusals.since += step;
                 refusals.last += step;
+                refusals.attempts.1 += step;
             }
         }
     }
@@ -233,6 +257,10 @@ fn report(address: IpAddr, cause: RefusalCause, since: DateTime<Utc>) -> (IssueK
             "it has no valid token",
             "Give the sender the `token` of `[intake]`. In Prometheus, set `authorization` under `alertmanagers`, and reload it.",
         ),
+        RefusalCause::UnreadableToken => (
+            "tidegate cannot read its own token",
+            "Restore the file or the variable that `token` of `[intake]` names. tidegate's log has the error.",
+        ),
         RefusalCause::PlainHttp => (
             "it uses HTTP, and the port requires TLS",
             "Change the sender's URL to `https`. In Prometheus, set `scheme: https` and `tls_config` under `alertmanagers`, and \
@@ -249,8 +277,8 @@ fn report(address: IpAddr, cause: RefusalCause, since: DateTime<Utc>) -> (IssueK
         ),
     };
     let cause = format!(
-        "The sender at {address} has been refused since {}, because {reason}. Its new alerts are not sent. Its open alerts \
-         stay open, even if they are resolved.",
+        "A client at {address} has been refused since {}, because {reason}. That address has sent alerts before. While their \
+         sender is refused, its new alerts are not sent, and its open ones stay open even if they are resolved.",
         figure::time(since)
     );
     let details = IssueDetails::new(Severity::Critical, format!("tidegate refuses the alerts from {address}"));
