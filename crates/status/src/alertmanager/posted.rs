@@ -92,7 +92,9 @@ pub(crate) async fn read(
     };
     let report = |refusal: &Refusal| {
         let cause = if refusal.code.is_server_error() { RefusalCause::UnreadableToken } else { RefusalCause::Token };
-        sender.into_iter().for_each(|address| refused.add(address, cause));
+        if let Some(address) = sender {
+            refused.add(address, cause);
+        }
     };
     gate.authorize(&head).await.inspect_err(report)?;
     let (body, permit) = gate.read_authorized(&head, body, MAX_BODY_MIB).await?;
