@@ -1,5 +1,6 @@
 # Cases for .ci/manifests. For each kind, the chart must render resources with these fields.
 # A field with null must be absent, and so must a kind with [].
+# `config` has the expected tables of each ConfigMap. With `error`, Helm must fail and print each text.
 pod settings of both workloads:
   values:
     <<: &settings
@@ -24,7 +25,7 @@ pod settings of both workloads:
       securityContext: { readOnlyRootFilesystem: false }
       startupProbe: { tcpSocket: { port: status } }
       livenessProbe: { timeoutSeconds: 9 }
-    nodeAgents: { <<: *settings, enabled: true }
+    nodeAgents: { <<: *settings, enabled: true, tlsSecret: tls }
     image: { repository: example.com/tidegate, tag: "1", pullPolicy: Always }
     global: { imagePullSecrets: [first, { name: second }] }
     commonLabels: { team: db, tier: common }
@@ -70,7 +71,7 @@ two replicas keep their variables and anti-affinity:
               containers: [{ env: [{ name: HTTPS_PROXY }, { name: POD }], readinessProbe: { periodSeconds: 3 } }]
 
 each agent gets its pod and namespace:
-  values: { nodeAgents: { enabled: true, nodeSelector: { pool: db } } }
+  values: { nodeAgents: &nodes { enabled: true, nodeSelector: { pool: db }, tlsSecret: tls } }
   expect:
     StatefulSet: &pod
       - spec:
@@ -101,7 +102,7 @@ node agents do not get the IAM role:
   values:
     nameOverride: alerts
     serviceAccount: { annotations: { eks.amazonaws.com/role-arn: role } }
-    nodeAgents: { enabled: true, nodeSelector: { pool: db }, updateStrategy: { type: OnDelete } }
+    nodeAgents: { <<: *nodes, updateStrategy: { type: OnDelete } }
   expect:
     ServiceAccount: [{ metadata: { name: tidegate-alerts, annotations: { eks.amazonaws.com/role-arn: role } } }]
     StatefulSet: [{ spec: { template: { spec: { serviceAccountName: tidegate-alerts } } } }]
@@ -137,3 +138,80 @@ a single headless Service gets the annotations:
   values: { service: { headless: true, annotations: { note: text } } }
   expect:
     Service: [{ metadata: { annotations: { note: text }, labels: { app: tidegate } } }]
+
+node agents use their own port with a certificate:
+  values: { nodeAgents: *nodes }
+  config: &tls
+    - shared_state: null
+      status: { tls_certificate: null }
+      source:
+        - { type: agents, listen: "0.0.0.0:2116", tls_certificate: /run/secrets/node-tls/tls.crt, tls_key: /run/secrets/node-tls/tls.key }
+    - integration:
+        - { urls: ["https://tidegate-0.tidegate-agents.default.svc:2116"], ca_file: /run/secrets/node-tls/ca.crt, allow_http: null }
+  expect:
+    Service: [{ spec: { clusterIP: None, ports: [{ port: 2115 }, { port: 2116 }] } }]
+    StatefulSet:
+      - spec:
+          template:
+            spec:
+              containers: [{ ports: [{ containerPort: 2116 }], volumeMounts: &mounts [{ name: node-tls, mountPath: /run/secrets/node-tls }] }]
+              volumes: [{ name: node-tls, secret: { secretName: tls, optional: true } }]
+    DaemonSet:
+      - spec:
+          template:
+            spec:
+              containers: [{ volumeMounts: *mounts }]
+              volumes: [{ name: node-tls, secret: { secretName: tls, items: [{ key: ca.crt }] } }]
+
+allowHttp does not turn off TLS:
+  values: { nodeAgents: { <<: *nodes, allowHttp: true } }
+  config: *tls
+
+node agents need a certificate:
+  values: { nodeAgents: &plain { enabled: true, nodeSelector: { pool: db } } }
+  error:
+    - "subjectAltName=DNS:tidegate-0.tidegate-agents.default.svc\n"
+    - "--from-file=ca.crt=node-tls.crt\n\n"
+    - --set nodeAgents.tlsSecret=tidegate-node-tls
+    - --set nodeAgents.allowHttp=true
+
+the certificate commands have the names of the release:
+  values: { fullnameOverride: alerts, namespaceOverride: db, service: { headless: true }, nodeAgents: { <<: *plain, namespace: nodes } }
+  error:
+    - "subjectAltName=DNS:alerts-0.alerts.db.svc\n"
+    - kubectl -n db create secret generic alerts-node-tls
+    - "kubectl -n nodes create secret generic alerts-node-tls --from-file=ca.crt=node-tls.crt\n"
+
+allowHttp keeps node agents on the status port:
+  values: { nodeAgents: { <<: *plain, allowHttp: true } }
+  config:
+    - source: [{ type: agents, listen: null }]
+    - integration: [{ urls: ["http://tidegate-0.tidegate-agents.default.svc:2115"], allow_http: true, ca_file: null }]
+
+two replicas allow plain HTTP between them:
+  values: { replicas: 2, nodeAgents: { tlsSecret: unused } }
+  config: [{ shared_state: { allow_http: true } }]
+
+node agents of two replicas need allowHttp:
+  values: { replicas: 2, nodeAgents: *plain }
+  error: [two replicas have no TLS port, "--set nodeAgents.allowHttp=true\n"]
+
+two replicas do not ignore a certificate:
+  values: { replicaCount: 2, nodeAgents: { <<: *nodes, allowHttp: true } }
+  error: ["--set nodeAgents.allowHttp=true --set nodeAgents.tlsSecret=\n"]
+
+node agents send to both replicas:
+  values: { replicas: 2, nodeAgents: { <<: *plain, allowHttp: true } }
+  config:
+    - source: [{ type: agents, listen: null }]
+    - integration:
+        - urls: ["http://tidegate-0.tidegate-agents.default.svc:2115", "http://tidegate-1.tidegate-agents.default.svc:2115"]
+          allow_http: true
+
+two replicas refuse an image without allow_http:
+  values: { replicas: 2, image: { tag: 0.1.6 } }
+  error: [image.tag is 0.1.6]
+
+two replicas accept a tag that is not a version:
+  values: { replicas: 2, image: { tag: main } }
+  expect: { StatefulSet: [{ spec: { replicas: 2 } }] }

@@ -23,6 +23,7 @@ image:
 imagePullSecrets: []
 
 # 1, or 2 with the state in PostgreSQL. Two replicas need the keys postgres-url and agents-token. Alias: replicaCount.
+# They exchange tokens and requests over plain HTTP, so the chart sets allow_http in [shared_state].
 replicas: 1
 # Releases that share a PostgreSQL database need different shard names.
 shard: default
@@ -135,6 +136,7 @@ extraArgs: []
 extraVolumes: []
 # Avoid subPath: Kubernetes does not update such a mount when its Secret changes.
 extraVolumeMounts: []
+# A sidecar needs a token for the page and the APIs, unless it runs as root or with the agent's user ID.
 extraContainers: []
 extraInitContainers: []
 podLabels: {}
@@ -161,6 +163,11 @@ dnsConfig: {}
 nodeAgents:
   # Needs the key node-token.
   enabled: false
+  # The Secret with tls.crt, tls.key and ca.crt for port 2116, which serves only node agents. They mount only ca.crt.
+  # Without it, Helm prints the commands that create it. It does not work with two replicas.
+  tlsSecret: ""
+  # Allows plain HTTP on port 2115 if tlsSecret is empty. This exposes the token and the logs to the pod network.
+  allowHttp: false
   # A namespace that allows hostPath volumes and root. Default: that of the release.
   namespace: ""
   # Labels of the machines that run KurrentDB. Required, unless affinity.nodeAffinity selects them.

@@ -2,6 +2,7 @@
 #   for name in POSTGRES_PASSWORD AGENTS_TOKEN STATUS_TOKEN INTAKE_TOKEN; do echo "$name=$(openssl rand -hex 32)"; done >.env
 #   docker compose up --build
 # The status page is at http://127.0.0.1:2115 and http://127.0.0.1:2116. Log in with STATUS_TOKEN.
+# The agents use plain HTTP on the Compose network, so tidegate.toml sets `allow_http`.
 name: tidegate
 
 x-agent: &agent

@@ -1,5 +1,5 @@
 # Two agents that share their state in your PostgreSQL; see docs/high-availability.md. They use plain HTTP inside the
-# cluster. Set the image, the nodes and the channel, then:
+# cluster, and so set `allow_http`. Set the image, the nodes and the channel, then:
 #   kubectl create secret generic tidegate --from-file=slack-token --from-file=postgres-url \
 #     --from-file=agents-token --from-file=status-token --from-file=intake-token
 #   kubectl apply -f kubernetes.yaml
@@ -28,6 +28,8 @@ data:
     postgres = { file = "/run/secrets/tidegate/postgres-url" }
     token = { file = "/run/secrets/tidegate/agents-token" }
     advertise = { env = "TIDEGATE_ADVERTISE" }
+    # The two agents exchange tokens and requests over plain HTTP inside the cluster.
+    allow_http = true
 
     [status]
     listen = "0.0.0.0:2115"
@@ -102,7 +104,7 @@ spec:
         app: tidegate
       annotations:
         # Covers only settings that need a restart. The agent reloads the others, and keeps running if they are invalid.
-        checksum/restart: "a35b4fa524e9d029"
+        checksum/restart: "1369f82462e4ac9e"
     spec:
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false

@@ -1,4 +1,4 @@
-# Turns on every feature of the chart.
+# Turns on every feature of the chart, except nodeAgents.tlsSecret, which needs one replica.
 replicas: 2
 imagePullSecrets: [{ name: registry }]
 extraSecrets: [pager]
@@ -48,6 +48,7 @@ topologySpreadConstraints:
     labelSelector: { matchLabels: { app: tidegate } }
 nodeAgents:
   enabled: true
+  allowHttp: true
   namespace: node-agents
   nodeSelector: { pool: kurrentdb }
   tolerations: [{ operator: Exists }]

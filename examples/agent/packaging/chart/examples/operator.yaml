@@ -20,6 +20,8 @@ kurrentdb:
     # physical_memory = "LIMIT"
 nodeAgents:
   enabled: true
+  # Create the certificate for node agents first. Without this value, Helm prints the commands.
+  # tlsSecret: tidegate-node-tls
   # Add this label to the machines that run KurrentDB, or use the label of their node pool.
   nodeSelector: { pool: kurrentdb }
   # Matches kurrentdb-cluster-N, kurrentdb-cluster-archiver-0 and kurrentdb-cluster-replica-N.

@@ -1,5 +1,5 @@
 # Two agents that share their state in your PostgreSQL; see docs/high-availability.md. They use plain HTTP inside the
-# cluster. Set the image, the nodes and the channel, then:
+# cluster, and so set `allow_http`. Set the image, the nodes and the channel, then:
 #   kubectl create secret generic tidegate --from-file=slack-token --from-file=postgres-url \
 #     --from-file=agents-token --from-file=status-token --from-file=intake-token
 #   kubectl apply -f kubernetes.yaml

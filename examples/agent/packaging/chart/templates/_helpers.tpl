@@ -24,6 +24,16 @@ Template names are shared with a parent chart, so these differ from the names th
 {{ include "tidegate.resourceName" . }}{{ if not .Values.service.headless }}-agents{{ end }}
 {{- end }}
 
+{{/* Releases from several namespaces can share the machines, and the namespace of their node agents. */}}
+{{- define "tidegate.nodeName" -}}
+{{ include "tidegate.resourceName" . }}-node-{{ include "tidegate.targetNamespace" . | sha256sum | trunc 5 }}
+{{- end }}
+
+{{/* The Secret with the certificate of the port for node agents, or nothing if the agent has no such port. */}}
+{{- define "tidegate.nodeTlsSecret" -}}
+{{ if .Values.nodeAgents.enabled }}{{ .Values.nodeAgents.tlsSecret | default "" }}{{ end }}
+{{- end }}
+
 {{/* Renders the fields of a map that are not empty, each after a line break. */}}
 {{- define "tidegate.fields" -}}
 {{- range $key, $value := . }}
@@ -86,6 +96,10 @@ terminationMessagePolicy: FallbackToLogsOnError
 ports:
   - name: status
     containerPort: 2115
+  {{- if .servesNodes }}
+  - name: node-agents
+    containerPort: 2116
+  {{- end }}
 # A start can convert the state of an earlier version, for up to ten minutes.
 startupProbe: {{- include "tidegate.probe" (list (dict "failureThreshold" 60) .values.startupProbe) | nindent 2 }}
 livenessProbe: {{- include "tidegate.probe" (list (dict "failureThreshold" 6) .values.livenessProbe) | nindent 2 }}

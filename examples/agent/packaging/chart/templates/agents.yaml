@@ -1,8 +1,12 @@
 {{- if ne (toString .Values.enabled) "false" }}
 {{- $name := include "tidegate.resourceName" . }}
-{{- $workload := dict "root" . "name" $name "values" .Values }}
+{{- $nodeTls := include "tidegate.nodeTlsSecret" . }}
+{{- $workload := dict "root" . "name" $name "values" .Values "servesNodes" $nodeTls }}
 {{- $env := concat (.Values.env | default list) (.Values.extraEnv | default list) }}
 {{- $shared := gt (include "tidegate.replicas" $ | int) 1 }}
+{{- $restart := list .Values.shard .Values.topLevel.config }}
+{{- /* An agent that started without this key of [shared_state] would refuse every reload. */}}
+{{- if $shared }}{{ $restart = append $restart "allow_http" }}{{ end }}
 {{- /* The address of each replica needs the chart's own POD. */}}
 {{- range $env }}{{ if and $shared (eq .name "POD") }}{{ $env = without $env . }}{{ end }}{{ end -}}
 apiVersion: apps/v1
@@ -28,7 +32,7 @@ spec:
       labels: {{- include "tidegate.podLabels" $workload | nindent 8 }}
       annotations:
         # Covers only settings that need a restart. The agent reloads the others, and keeps running if they are invalid.
-        checksum/restart: {{ list .Values.shard .Values.topLevel.config | toJson | sha256sum | trunc 16 | quote }}
+        checksum/restart: {{ $restart | toJson | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "tidegate.pod" $workload | nindent 6 }}
@@ -65,6 +69,9 @@ spec:
             {{- if .Values.kurrentdb.caSecret }}
             - { name: authority, mountPath: /run/secrets/kurrentdb, readOnly: true }
             {{- end }}
+            {{- if $nodeTls }}
+            - { name: node-tls, mountPath: /run/secrets/node-tls, readOnly: true }
+            {{- end }}
             {{- range $index, $secret := .Values.extraSecrets }}
             - { name: extra-{{ $index }}, mountPath: {{ print "/run/secrets/extra/" $secret | quote }}, readOnly: true }
             {{- end }}
@@ -86,6 +93,14 @@ spec:
             optional: true
             items:
               - { key: {{ quote $.Values.kurrentdb.caKey }}, path: ca.crt }
+        {{- end }}
+        {{- with $nodeTls }}
+        - name: node-tls
+          secret:
+            secretName: {{ quote . }}
+            # Without the certificate, the agent must still start and report the problem.
+            optional: true
+            defaultMode: 0440
         {{- end }}
         {{- range $index, $secret := .Values.extraSecrets }}
         - name: extra-{{ $index }}

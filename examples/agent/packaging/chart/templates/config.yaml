@@ -15,6 +15,8 @@ data:
     postgres = { file = "/run/secrets/tidegate/postgres-url" }
     token = { file = "/run/secrets/tidegate/agents-token" }
     advertise = { env = "TIDEGATE_ADVERTISE" }
+    # The two agents exchange tokens and requests over plain HTTP inside the cluster.
+    allow_http = true
     {{- end }}
 
     [status]
@@ -56,6 +58,11 @@ data:
     [[source]]
     type = "agents"
     token = { file = "/run/secrets/tidegate/node-token" }
+    {{- if .Values.nodeAgents.tlsSecret }}
+    listen = "0.0.0.0:2116"
+    tls_certificate = "/run/secrets/node-tls/tls.crt"
+    tls_key = "/run/secrets/node-tls/tls.key"
+    {{- end }}
     kurrentdb_logs = {{ not (empty .Values.nodeAgents.logs) }}
     {{- range $key, $machines := dict "nodes" .Values.nodeAgents.expected "removed" .Values.nodeAgents.removed }}
     {{- if $machines }}

@@ -17,6 +17,10 @@ spec:
   ports:
     - name: status
       port: 2115
+    {{- if include "tidegate.nodeTlsSecret" . }}
+    - name: node-agents
+      port: 2116
+    {{- end }}
 {{- if not .Values.service.headless }}
 ---
 # For the page, the API and notifications. A standby forwards to the active agent.

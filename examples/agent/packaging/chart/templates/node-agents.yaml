@@ -3,8 +3,7 @@
 {{- $name := include "tidegate.resourceName" . }}
 {{- with .Values.nodeAgents }}
 {{- if .enabled }}
-{{- /* Releases from several namespaces can share the machines, and the namespace of their node agents. */}}
-{{- $node := printf "%s-node-%s" $name (sha256sum $namespace | trunc 5) }}
+{{- $node := include "tidegate.nodeName" $ }}
 {{- $workload := dict "root" $ "name" $node "namespace" (.namespace | default $namespace) "values" . -}}
 apiVersion: v1
 kind: ConfigMap
@@ -37,13 +36,18 @@ data:
     [[integration]]
     name = "central"
     sink = "tidegate"
+    {{- if .tlsSecret }}
+    urls = ["https://{{ $name }}-0.{{ include "tidegate.headless" $ }}.{{ $namespace }}.svc:2116"]
+    ca_file = "/run/secrets/node-tls/ca.crt"
+    {{- else }}
     urls = [
       {{- range until (include "tidegate.replicas" $ | int) }}
       "http://{{ $name }}-{{ . }}.{{ include "tidegate.headless" $ }}.{{ $namespace }}.svc:2115",
       {{- end }}
     ]
-    token = { file = "/run/secrets/tidegate/node-token" }
     allow_http = true
+    {{- end }}
+    token = { file = "/run/secrets/tidegate/node-token" }
 {{- include "tidegate.account" $workload }}
 ---
 apiVersion: apps/v1
@@ -82,6 +86,9 @@ spec:
             - { name: configuration, mountPath: /etc/tidegate }
             - { name: secrets, mountPath: /run/secrets/tidegate, readOnly: true }
             - { name: state, mountPath: /var/lib/tidegate }
+            {{- if .tlsSecret }}
+            - { name: node-tls, mountPath: /run/secrets/node-tls, readOnly: true }
+            {{- end }}
             {{- if .logs }}
             - { name: containers, mountPath: /var/log/containers, readOnly: true }
             - { name: pods, mountPath: /var/log/pods, readOnly: true }
@@ -101,6 +108,14 @@ spec:
             defaultMode: 0400
             items:
               - { key: node-token, path: node-token }
+        {{- with .tlsSecret }}
+        - name: node-tls
+          secret:
+            secretName: {{ quote . }}
+            # The private key stays with the central agent.
+            items:
+              - { key: ca.crt, path: ca.crt }
+        {{- end }}
         - name: state
           hostPath: { path: /var/lib/{{ $node }}, type: DirectoryOrCreate }
         {{- if .logs }}

@@ -42,5 +42,17 @@
 {{- if and .nodeAgents.enabled (not (or .nodeAgents.nodeSelector (.nodeAgents.affinity).nodeAffinity)) }}
 {{- fail "nodeAgents.nodeSelector is empty; set it to the labels of the machines that run KurrentDB, or set nodeAgents.affinity.nodeAffinity" }}
 {{- end }}
+{{- $shared := gt (include "tidegate.replicas" $ | int) 1 }}
+{{- if and .nodeAgents.enabled $shared (or .nodeAgents.tlsSecret (not .nodeAgents.allowHttp)) }}
+{{- fail (include "tidegate.shardNodesError" $) }}
+{{- end }}
+{{- if and .nodeAgents.enabled (not (or .nodeAgents.tlsSecret .nodeAgents.allowHttp)) }}
+{{- fail (include "tidegate.nodeTlsError" $) }}
+{{- end }}
+{{- /* Releases before 0.1.8 do not start with allow_http in [shared_state]. */}}
+{{- $version := regexFind `^v?\d+\.\d+\.\d+$` (.image.tag | default "") }}
+{{- if and $shared $version (semverCompare (print "<0.1.8, <" $.Chart.AppVersion) ($version | default "0.0.0")) }}
+{{- fail (printf "image.tag is %s, which is too old for two replicas with this chart; set it to %s" $version $.Chart.AppVersion) }}
+{{- end }}
 {{- end }}
 {{- end }}
