@@ -7,6 +7,7 @@ PATH=$PATH:/usr/sbin:/sbin
 here=$(realpath -- "$(dirname -- "$0")")
 etc=/etc/tidegate
 installed=$etc/tidegate.toml
+mount_point=/mnt/kurrentdb-logs
 files="node-token node-agents.crt tidegate.toml"
 first_line=$(head -n 1 "$here/tidegate.toml")
 
@@ -17,6 +18,11 @@ fail() {
 
 is_own() {
   [ -f "$installed" ] && [ "$(head -n 1 "$installed")" = "$first_line" ]
+}
+
+# Prints the log directory of the installed node agent.
+installed_logs() {
+  ! is_own || sed -n '/^path = /{s/^path = "\([^"]*\)".*/\1/p;q;}' "$installed"
 }
 
 # Prints the installed configuration without comments and spaces.
@@ -85,7 +91,7 @@ has_moved() {
 find_logs() {
   logs=${1:-}
   if [ -z "$logs" ] && is_own; then
-    logs=$(sed -n '/^path = /{s/^path = "\([^"]*\)".*/\1/p;q;}' "$installed")
+    logs=$(installed_logs)
     if has_moved "${logs%/}"; then
       logs=""
     fi
@@ -105,34 +111,185 @@ as_service() {
   setpriv --reuid "$(id -u tidegate)" --regid "$(id -g tidegate)" --groups "$groups" "$@"
 }
 
-can_read_logs() {
-  # shellcheck disable=SC2016 # the inner shell expands it
-  find -H "$logs" -type f -name 'log*.json' -printf '%h\0%p\0' |
-    as_service xargs -0 sh -c 'for path; do [ -r "$path" ] || exit 1; done' sh "$logs"
-}
-
-# Prints the commands that give the service access to the logs.
-access_commands() {
-  echo "  sudo setfacl -R -m u:tidegate:rX,d:u:tidegate:rX '$logs'"
-  parent=$logs
-  while parent=${parent%/*} && [ -n "$parent" ]; do
-    [ -n "$(find -H "$parent" -maxdepth 0 -perm -o=x)" ] || echo "  sudo setfacl -m u:tidegate:x '$parent'"
+# Sets $groups to those of the service, without $old_groups. Up to version 0.1.7, this script joined the system group of
+# the log directory, which can often read the database too. The logs may have moved or changed their group since then.
+choose_groups() {
+  owners=$(for directory in "$logs" "$(installed_logs)" /var/log/kurrentdb /var/log/eventstore; do
+    [ ! -d "$directory" ] || { stat -L -c %g "$directory" && id -g "$(stat -L -c %u "$directory")"; } 2>/dev/null || true
+  done)
+  groups=$(id -g tidegate)
+  old_groups=""
+  for group in $(id -G tidegate); do
+    [ "$group" != "$(id -g tidegate)" ] || continue
+    name=$(awk -F : -v id="$group" '$3 == id && id > 0 && id < 1000 && $4 ~ /(^|,)tidegate(,|$)/ { print $1 }' /etc/group)
+    if [ -n "$name" ] && printf '%s\n' "$owners" | grep -qx "$group"; then
+      old_groups="${old_groups:+$old_groups }$name"
+    else
+      groups=$groups,$group
+    fi
   done
 }
 
-# Sets $groups, and $new_group if the service needs another one. That is never root, or the group of a person.
-choose_groups() {
-  groups=$(id -G tidegate | tr ' ' ,)
-  new_group=""
-  if can_read_logs; then
-    return
+# Prints the first log file or log directory that the service cannot read.
+unreadable_log() {
+  # shellcheck disable=SC2016 # the inner shell expands it
+  find -H "$logs" -xtype f -name 'log*.json' -printf '%h\0%p\0' |
+    as_service xargs -0 sh -c 'for path; do [ -r "$path" ] || printf "%s\n" "$path"; done' sh "$logs" | sed -n 1p
+}
+
+# quote TEXT: prints it as one shell word.
+quote() {
+  printf "'%s'" "$(printf %s "$1" | sed "s/'/'\\\\''/g")"
+}
+
+# rerun [LOG_DIRECTORY]: prints the command that runs this script again.
+rerun() {
+  printf '  sudo sh %s %s\n' "$(quote "$here/install.sh")" "$(quote "${1:-$logs}")"
+}
+
+# refuse LINE...: fails because the logs cannot be granted.
+refuse() {
+  [ -z "$old_groups" ] ||
+    set -- "$@" "Until then, the user tidegate stays in the group $old_groups, which may be able to read the database."
+  fail "The user tidegate needs access to the logs in $logs." "$@"
+}
+
+# other_file DIRECTORY: prints the first file below it that is not a log. A link gives no access, so it does not count.
+other_file() {
+  find "$1" -name lost+found -prune -o \( -name '*[[:cntrl:]]*' -o ! -type d ! -type l \
+    ! -name 'log*.json' ! -name 'log*.json.*' ! -name '*.log' ! -name '*.log.*' \) -print -quit
+}
+
+# New files inherit the ACL regardless of their names, so the directory must hold only logs.
+check_contents() {
+  other=$(other_file "$real")
+  [ -n "$other" ] || return 0
+  problem="That directory also holds $other, so an ACL would expose more than the logs."
+  if [ -z "$(other_file "${latest%/*}")" ]; then
+    refuse "$problem" "Name the subdirectory with the logs:" "$(rerun "${latest%/*}")"
   fi
-  owner=$(stat -L -c %g "$logs")
-  groups=$groups,$owner
-  new_group=$(getent group "$owner" | cut -d : -f 1)
-  if [ "$owner" = 0 ] || [ "$owner" -ge 1000 ] || [ -z "$new_group" ] || ! can_read_logs; then
-    fail "The user tidegate cannot read the logs. Allow that, and run this script again:" "$(access_commands)"
+  refuse "$problem" "Move the other files away, and run this script again. If they belong to the database, move the logs instead:" \
+    "  sudo install -d -m 750 $(stat -c '-o %u -g %g' "$latest") $(quote "$spare")" \
+    "Set \`Log: $spare\` in the server's configuration, restart the server, and run:" "$(rerun "$spare")"
+}
+
+# ancestors PATH: prints the directories above it, except the root.
+ancestors() {
+  above=$1
+  while above=${above%/*} && [ -n "$above" ]; do
+    printf '%s\n' "$above"
+  done
+}
+
+# Prints the real directories on the way to the logs, including those that hold a link. A parent precedes its children.
+parents() {
+  { printf '%s\n' "$logs" && ancestors "$logs"; } | while IFS= read -r step; do
+    step=$(realpath -- "$step")
+    printf '%s\n' "$step"
+    ancestors "$step"
+  done | LC_ALL=C sort -u | grep -vxF -e "$real" -e /
+}
+
+# The right to search a parent also opens each file in it that has permissions for other users.
+check_parents() {
+  while IFS= read -r parent; do
+    if [ -z "$parent" ] || as_service test -x "$parent"; then
+      continue
+    fi
+    other=$(find "$parent" -mindepth 1 -maxdepth 1 ! -type l -perm /o=rwx | grep -vxF -e "$real" -e "${way:-$real}" | sed -n 1p)
+    [ -n "$other" ] || continue
+    entry="$(printf %s "$real" | sed 's/\\/\\134/g; s/ /\\040/g') $mount_point none bind,nofail 0 0"
+    refuse "The right to enter $parent would also expose $other." "Mount the logs at another path:" \
+      "  sudo mkdir -p -m 755 $mount_point" "  printf '%s\\n' $(quote "$entry") | sudo tee -a /etc/fstab" \
+      "  sudo mount $mount_point" "$(rerun $mount_point)"
+  done <<END
+$way
+END
+}
+
+# The mode of a new file limits the ACL that it inherits. A umask does not.
+check_mode() {
+  if getfacl -cpe "${latest%/*}" 2>/dev/null | grep -q '^default:user:tidegate:r' &&
+    getfacl -cpe "$latest" 2>/dev/null | grep -q '^user:tidegate:r.*#effective:-'; then
+    refuse "The mode $(stat -c %a "$latest") of $latest disables its ACL, and would do so for each new file." \
+      "Configure the program that creates or rotates the logs to use mode 640. Then run:" \
+      "  sudo chmod g+r $(quote "$latest")" "$(rerun)"
   fi
+}
+
+# Prints the entries for the group and for other users that new files inherit. They replace the server's umask, so they
+# follow the newest log file.
+inherited_entries() {
+  getfacl -cpe "$latest" | sed -nE 's/^(group|other)::(.*#effective:)?(..).$/d:\1::\3/p' | sed 's/::r.$/&x/' | paste -s -d ,
+}
+
+# allow PATH ENTRIES: adds ACL entries, and saves the former ACL in $saved.
+allow() {
+  if acl=$(getfacl -cpn "$1" 2>&1); then
+    saved="$(printf '%s\n' "$acl" | sed 's/[[:space:]]*#.*//' | paste -s -d ,) $1
+$saved"
+    # setfacl widens the mask. Other entries must not gain the rights that it has hidden so far.
+    entries=$(printf '%s\n' "$acl" | sed -n 's/...[[:space:]]*#effective://p' | tr '\n' ,)$2
+    case $2 in *,d:*) case $acl in *default:*) ;; *) entries=$entries,$inherited ;; esac ;; esac
+    acl=$(setfacl -P -m "$entries" "$1" 2>&1) && return
+  fi
+  # The server may have deleted an old log file.
+  [ -e "$1" ] || return 0
+  if [ "${2##*:}" = x ]; then
+    refuse "$acl" "Allow all users to enter that directory:" "  sudo chmod o+x $(quote "$1")" "$(rerun)"
+  fi
+  refuse "$acl" "If the filesystem has no ACLs, give the logs to the group tidegate. The server's umask must allow the group to read:" \
+    "  sudo chgrp -hR tidegate $(quote "$real")" "  sudo chmod -R g=rX $(quote "$real")" \
+    "  sudo find $(quote "$real") -type d -exec chmod g+s {} +" "$(rerun)"
+}
+
+# allow_each ENTRIES PATHS: the paths are on separate lines.
+allow_each() {
+  while IFS= read -r path; do
+    [ -z "$path" ] || allow "$path" "$1"
+  done <<END
+$2
+END
+}
+
+restore_acls() {
+  printf %s "$saved" | while IFS= read -r line; do
+    setfacl -P -k --set "${line%% *}" "${line#* }" 2>/dev/null || true
+  done
+}
+
+# Gives the service access to the logs, and to nothing else.
+grant_logs() {
+  [ -n "$(unreadable_log)" ] || return 0
+  { command -v setfacl && command -v getfacl; } >/dev/null ||
+    refuse "The command setfacl is missing. Install the package acl:" "  sudo apt install acl" "$(rerun)"
+  real=$(realpath -- "$logs")
+  latest=$(find "$real" -type f -name 'log*.json' -printf '%T@ %p\n' | sort -n | tail -n 1 | cut -d ' ' -f 2-)
+  way=$(parents) || true
+  spare=/var/log/kurrentdb
+  [ ! -e $spare ] || spare=/var/log/kurrentdb-server
+  check_contents
+  check_parents
+  check_mode
+  inherited=$(inherited_entries)
+  # Only a later file shows whether the cause is a umask or a mode.
+  [ -n "$(find "$latest" -perm -g=r)" ] ||
+    echo "Warning: $latest is private. The ACL overrides a umask, but not an explicit mode." \
+      "If the server or a rotation job sets mode 600, change that to 640, or the agent cannot read new log files."
+  while IFS= read -r parent; do
+    [ -z "$parent" ] || as_service test -x "$parent" || allow "$parent" u:tidegate:x
+  done <<END
+$way
+END
+  # Directories come first, so that a file that is created meanwhile inherits the ACL.
+  allow_each u:tidegate:rx,d:u:tidegate:rx "$(find "$real" -name lost+found -prune -o -type d -print)"
+  allow_each u:tidegate:r "$(find "$real" -type f -name 'log*.json')"
+  other=$(unreadable_log)
+  [ -n "$other" ] || return 0
+  target=$(realpath -- "$other")
+  [ -d "$target" ] || target=${target%/*}
+  refuse "An ACL does not make $other readable. If a link leads to it, name the real directory:" "$(rerun "$target")" \
+    "Otherwise, check the permissions on its path:" "  sudo namei -l $(quote "$other")"
 }
 
 # Writes the new files to $work. The node's own configuration keeps its edits, and the other files that it names.
@@ -175,13 +332,28 @@ use_service_network() {
   done
 }
 
+run_check() {
+  use_service_network && as_service tidegate check --probe --config "$work/tidegate.toml" 2>&1
+}
+
+# Stops if another file or a volume needs $old_groups. The check only warns of a volume that it cannot measure.
+check_old_groups() {
+  denied=$(printf '%s\n' "$report" | grep -i 'permission denied') || return 0
+  before=$(groups=$(id -G tidegate | tr ' ' ,) && run_check) || true
+  denied=$(printf '%s\n' "$denied" | grep -vxF -e "${before:-none}") || return 0
+  fail "The user tidegate must leave the group $old_groups, which may be able to read the database. It would lose access:" \
+    "$denied" "Allow it to read each of these files, and to enter each closed directory above a file or volume:" \
+    "  sudo setfacl -m u:tidegate:r FILE" "  sudo setfacl -m u:tidegate:x DIRECTORY" \
+    "The second command also exposes the files in that directory that have permissions for other users. Then run:" "$(rerun)"
+}
+
 probe() {
-  if report=$(use_service_network && as_service tidegate check --probe --config "$work/tidegate.toml" 2>&1); then
-    # The summary before this line is about the temporary copy.
-    printf '%s\n' "${report#*Use --verbose*.?}"
-  else
-    fail "${report#*Use --verbose*.?}" "Fix the failure above, and run this script again."
-  fi
+  report=$(run_check) && status=0 || status=$?
+  # The summary before this line is about the temporary copy.
+  report=${report#*Use --verbose*.?}
+  [ -z "$old_groups" ] || check_old_groups
+  [ "$status" = 0 ] || fail "$report" "Fix the failure above, and run this script again."
+  printf '%s\n' "$report"
 }
 
 apply() {
@@ -189,7 +361,10 @@ apply() {
   for file in $files; do
     install -m 0640 -o root -g tidegate "$work/$file" "$etc/$file" || return
   done
-  { [ -z "$new_group" ] || usermod -a -G "$new_group" tidegate; } && systemctl restart tidegate && systemctl --quiet enable tidegate
+  for group in $old_groups; do
+    gpasswd -d tidegate "$group" >/dev/null || return
+  done
+  systemctl restart tidegate && systemctl --quiet enable tidegate
 }
 
 # Restores as much as it can.
@@ -199,7 +374,9 @@ undo() {
     rm -f "$etc/$file"
     [ ! -e "$work/$file.old" ] || cp -p "$work/$file.old" "$etc/$file"
   done
-  [ -z "$new_group" ] || gpasswd -d tidegate "$new_group" >/dev/null
+  for group in $old_groups; do
+    gpasswd -a tidegate "$group" >/dev/null || saved=""
+  done
   [ ! -e "$installed" ] || systemctl restart tidegate
 }
 
@@ -208,18 +385,25 @@ find_logs "$@"
 # The service may be unable to enter the caller's directory, or that in TMPDIR.
 cd /
 work=$(mktemp -d -p /tmp)
-trap 'rm -rf "$work"' EXIT
+saved=""
+trap 'restore_acls; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 choose_groups
+grant_logs
 prepare
 probe
 for file in $files; do
   [ ! -e "$etc/$file" ] || cp -p "$etc/$file" "$work/$file.old"
 done
+# From here on, the service may depend on the ACLs, so an interruption keeps them.
+granted=$saved
+saved=""
 if ! apply; then
+  saved=$granted
   undo
   fail "The node agent could not be installed or started. For the service's log, run: sudo journalctl -u tidegate"
 fi
 rm -f "$here/node-token"
-[ -z "$new_group" ] || echo "Added the user tidegate to the group $new_group, so that it can read the logs."
+[ -z "$granted" ] || echo "Added an ACL that lets the user tidegate read the logs in $logs, including new ones."
+[ -z "$old_groups" ] || echo "Removed the user tidegate from the group $old_groups, because it reads the logs without it."
 echo "The node agent is running. It forwards new lines in $logs, and the load, memory and disks of this machine."
