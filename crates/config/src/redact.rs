@@ -16,7 +16,34 @@ pub(crate) fn holds_secret(text: &str) -> bool {
 
 /// Replaces everything in `text` that looks like a secret by `***`.
 pub(crate) fn redact(text: &str) -> String {
-    text.split_inclusive(is_end).map(|piece| address(piece).unwrap_or_else(|| words(piece))).collect()
+    let mask = |piece: &str| address(piece).or_else(|| login(piece)).unwrap_or_else(|| words(piece));
+    without_password_options(text).split_inclusive(is_end).map(mask).collect()
+}
+
+/// The endings of the options that hold a password in a connection string.
+const PASSWORD_OPTIONS: [&str; 5] = ["password=", "passwd=", "pwd=", "credentials=", "secret="];
+
+/// Masks the value of such an option. A password can contain any separator, so the mask ends only at a quote or a line break.
+fn without_password_options(text: &str) -> String {
+    let (lower, mut masked, mut start) = (text.to_ascii_lowercase(), String::new(), 0);
+    let next = |from: usize| {
+        let rest = lower.get(from..)?;
+        PASSWORD_OPTIONS.iter().filter_map(|name| Some(from + rest.find(name)? + name.len())).min()
+    };
+    while let Some(value) = next(start) {
+        let length = text.get(value..).and_then(|rest| rest.find(['"', '`', '\n'])).unwrap_or(text.len() - value);
+        masked.extend([text.get(start..value).unwrap_or_default(), if length > 0 { "***" } else { "" }]);
+        start = value + length;
+    }
+    masked + text.get(start..).unwrap_or_default()
+}
+
+/// Masks `user:password@` in an address without a scheme.
+fn login(piece: &str) -> Option<String> {
+    let (login, host) = piece.rsplit_once('@')?;
+    let is_address = login.starts_with("mailto:") || login.starts_with("email:");
+    (login.split_once(':').is_some_and(|(_, password)| !password.is_empty()) && !is_address)
+        .then(|| format!("***@{}", words(host)))
 }
 
 /// Parts of the addresses of webhooks, after the host.
@@ -94,6 +121,12 @@ mod tests {
             ("esdb://ops:pa/s?@a,b:2113?tls=false", "esdb://***@a,b:2113?tls=false"),
             ("https://a.example/v1/0123456789abcdef0123456789abcdef", "https://a.example/v1/***"),
             ("`whsec_dGlkZW/dhdGUt+0YW5jZS1zZWNyZXQ=`, a", "`***`, a"),
+            ("`ops:pass@node1:2113` is", "`***@node1:2113` is"),
+            (
+                "`GossipSeeds=a:1; DefaultUserCredentials=ops:p; w;x=1` is",
+                "`GossipSeeds=a:1; DefaultUserCredentials=***` is",
+            ),
+            ("\"host=a PASSWORD='p w'\" or \"https://a/?pwd=p\"", "\"host=a PASSWORD=***\" or \"https://a/?pwd=***\""),
             ("whsec_a/b, xoxb-1 and AKIA2", "***, *** and ***"),
             ("eb243592-faa2-4ba2-a551-1afdf565c889", "***"),
         ] {
@@ -109,6 +142,7 @@ mod tests {
             "my-cluster-of-production-2026-in-europe",
             "found 123456789012345678901234567890",
             "/var/lib/tidegate/state — ß",
+            "anna@example.com, mailto:anna@example.com and password=\"",
             "TIDEGATE_SLACK_TOKEN_OF_OPS_2",
         ] {
             assert_eq!(redact(text), text);

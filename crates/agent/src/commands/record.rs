@@ -75,6 +75,10 @@ fn source(args: &RecordArgs, context: &Context) -> Result<KurrentDb, Failure> {
     }
 }
 
+/// The mode of a recording, which has the addresses and the state of the nodes.
+#[cfg(unix)]
+const PRIVATE: u32 = 0o600;
+
 fn create(path: &Path, force: bool) -> Result<File, Failure> {
     let mut options = OpenOptions::new();
     if force {
@@ -82,13 +86,24 @@ fn create(path: &Path, force: bool) -> Result<File, Failure> {
     } else {
         options.create_new(true)
     };
-    options.write(true).open(path).map_err(|error| {
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, PRIVATE);
+    options.write(true).open(path).and_then(make_private).map_err(|error| {
         let path = escape(&path.display().to_string()).into_owned();
         if error.kind() == ErrorKind::AlreadyExists {
             return Failure::Usage(format!("{path} already exists; use another name, or --force to overwrite it"));
         }
         Failure::Failed(format!("cannot create {path}: {error}"))
     })
+}
+
+/// Protects a file that `--force` has overwritten. A device such as `/dev/stdout` keeps its mode.
+fn make_private(file: File) -> std::io::Result<File> {
+    #[cfg(unix)]
+    if file.metadata()?.is_file() {
+        file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(PRIVATE))?;
+    }
+    Ok(file)
 }
 
 fn nodes(source: &KurrentDb) -> String {

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::list::{List, Names, Origin};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
-use crate::projections::fault_reason;
+use crate::projections::fault;
 use crate::supplies;
 use crate::version::Version;
 
@@ -214,8 +214,8 @@ impl Connector {
 
     fn samples(&self, has_failed: bool, origin: Origin<'_>) -> impl Iterator<Item = Sample> + use<> {
         let name = ("connector", self.id.as_str());
-        let fault = |reason| origin.gauge(CONNECTOR_FAULT, &[name, ("reason", &fault_reason(reason))], 1.0);
-        let fault = if has_failed { self.reason().and_then(fault) } else { None };
+        let reason = self.reason().filter(|_| has_failed);
+        let fault = reason.map(|reason| fault(CONNECTOR_FAULT, name, reason, origin)).unwrap_or_default();
         fault.into_iter().chain(origin.gauge(CONNECTOR_FAILED, &[name], f64::from(u8::from(has_failed))))
     }
 }

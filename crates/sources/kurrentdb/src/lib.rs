@@ -52,8 +52,8 @@
 //! standard figure that the node does not report is a gap of its part `cpu`, `load`, `memory` or `filesystems`, once.
 //!
 //! More requests complete the samples:
-//! - `/projections/any` of the leader: `kurrentdb.projection_fault` has the labels `projection` and `reason`, and comes
-//!   before the status of the projections, which is corrected for deleted and faulted ones.
+//! - `/projections/any` of the leader: `kurrentdb.projection_fault` has the label `projection`, and for detectors `reason`.
+//!   It comes before the status of the projections, which is corrected for deleted and faulted ones.
 //! - `/subscriptions` of the leader, while messages are parked or wait: it shows deleted and faulted subscriptions.
 //! - `/info` of each node, if the leader has projections turned off: that is a fault if another node has them on.
 //! - `/license`, every hour: `kurrentdb.license.not_after` is the expiry date in seconds since 1970, to a quarter of an

@@ -33,6 +33,12 @@ impl Node {
         if text.contains('@') {
             return Err(invalid(format!("a node's address contains a user; {expected}, and set `credentials`")));
         }
+        // Other forms of a connection string have it in an option, such as `DefaultUserCredentials`.
+        if text.contains(['=', ';']) {
+            return Err(invalid(format!(
+                "a node's address has options; {expected}, or a connection string with `kurrentdb://`"
+            )));
+        }
         let error = |problem: &str| invalid(format!("node `{}` {problem}; {expected}", text.escape_debug()));
         let uri: Uri = text.parse().map_err(|_| error("is not a valid address"))?;
         let is_plain = match uri.scheme_str() {
@@ -89,7 +95,9 @@ mod tests {
             ("https://node1:0", "node `https://node1:0` has an invalid port"),
             ("https://node1:", "node `https://node1:`"),
             ("https://node1:2113/gossip", "node `https://node1:2113/gossip` has more than a host and a port"),
-            ("https://node1:2113?format=json", "has more than a host and a port"),
+            ("https://node1:2113?json", "has more than a host and a port"),
+            ("https://node1:2113?password=s3cret", "a node's address has options"),
+            ("GossipSeeds=node1:2113; DefaultUserCredentials=ops:s3cret", "a node's address has options"),
             ("https://ops:s3cret@node1:2113", "a node's address contains a user"),
         ] {
             let message = Node::parse(text).expect_err(text).to_string();

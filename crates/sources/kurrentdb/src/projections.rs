@@ -10,6 +10,7 @@ use serde_json::Value;
 use tidegate_detect::internal::{
     MISSED_WRITE, OUT_OF_MEMORY, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON, TRANSITION,
 };
+use tidegate_event::internal::Audience;
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Labels, Name, Sample, text};
 
@@ -42,8 +43,19 @@ const PENDING_WRITES: [&str; 2] = ["writePendingEventsBeforeCheckpoint", "writeP
 /// The longest label `reason`.
 pub(crate) const REASON_LIMIT: usize = 300;
 
+/// Returns the samples of a fault. Its `error` can quote an event, so sinks get the series without it.
+pub(crate) fn fault(metric: &str, name: (&str, &str), error: &str, origin: Origin<'_>) -> Vec<Sample> {
+    let sample = |labels: &[(&str, &str)], audience| {
+        let mut sample = origin.gauge(metric, labels, 1.0)?;
+        sample.audience = audience;
+        Some(sample)
+    };
+    let with_reason = sample(&[name, ("reason", &fault_reason(error))], Audience::Detectors);
+    with_reason.into_iter().chain(sample(&[name], Audience::Sinks)).collect()
+}
+
 /// Shortens the error of a projection or a connector. It keeps the exception that selects the remedy.
-pub(crate) fn fault_reason(error: &str) -> String {
+fn fault_reason(error: &str) -> String {
     let reason = text::line(error, REASON_LIMIT);
     if error.contains(OUT_OF_MEMORY) && !reason.contains(OUT_OF_MEMORY) {
         return text::line(&format!("{OUT_OF_MEMORY}: {error}"), REASON_LIMIT);
@@ -288,12 +300,7 @@ fn correct(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origi
         let is_current = projection["status"].as_str().is_some_and(|status| status.starts_with(reported));
         if is_current && reported == "Faulted" {
             let words: Vec<&str> = projection["stateReason"].as_str().unwrap_or_default().split_whitespace().collect();
-            let reason = fault_reason(&words.join(" "));
-            faults.extend(origin.gauge(
-                "kurrentdb.projection_fault",
-                &[("projection", name), ("reason", &reason)],
-                1.0,
-            ));
+            faults.extend(fault("kurrentdb.projection_fault", ("projection", name), &words.join(" "), origin));
         }
         if sample.value().to_bits() != f64::from(is_current).to_bits() {
             *sample = with_value(sample, f64::from(is_current));

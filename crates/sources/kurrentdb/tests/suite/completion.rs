@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use http::Response;
 use tidegate_base::Clock as _;
+use tidegate_event::internal::Audience;
 use tidegate_event::{Event, Sample, Signal};
 use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_testkit::ManualClock;
@@ -49,6 +50,10 @@ async fn projections(statuses: &[(&str, [u8; 3])], statistics: &str) -> Vec<Stri
     let found = samples(open(&node, ManualClock::new()).await.next().await.signals);
     let label = |sample: &Sample, name: &str| sample.labels.value(name).map(ToString::to_string).unwrap_or_default();
     let line = |sample: &Sample| match &*sample.name {
+        "kurrentdb.projection_fault" if sample.audience != Audience::Detectors => {
+            assert_eq!(label(sample, "reason"), "", "a reason can quote an event, so no sink may get it");
+            None
+        }
         "kurrentdb.projection_fault" => {
             Some(format!("fault {}: {}", label(sample, "projection"), label(sample, "reason")))
         }
