@@ -6,6 +6,7 @@ use std::io::Read;
 use std::ops::Deref;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
@@ -55,6 +56,14 @@ impl Eq for Fixed {}
 struct SecretFile {
     path: PathBuf,
     last_good: OnceLock<LastGood<Arc<Zeroizing<String>>>>,
+    /// Whether the last call of [`Secret::reveal_current`] has found no secret.
+    is_revoked: AtomicBool,
+}
+
+impl SecretFile {
+    fn new(path: PathBuf) -> Self {
+        Self { path, last_good: OnceLock::new(), is_revoked: AtomicBool::new(false) }
+    }
 }
 
 impl PartialEq for SecretFile {
@@ -85,7 +94,7 @@ impl Secret {
         static FILES: InUse<SecretFile> = InUse::empty();
         let path = path.into();
         if Author::current().is_other_user() {
-            let secret = Self { origin: Origin::File(Arc::new(SecretFile { path, last_good: OnceLock::new() })) };
+            let secret = Self { origin: Origin::File(Arc::new(SecretFile::new(path))) };
             // A later use would read the file with the rights of the process.
             let has_rights = matches!(Author::current(), Author::UserOfThread);
             return if has_rights {
@@ -94,7 +103,7 @@ impl Secret {
                 secret.refused()
             };
         }
-        let new = || FILES.add(&path, SecretFile { path: path.clone(), last_good: OnceLock::new() });
+        let new = || FILES.add(&path, SecretFile::new(path.clone()));
         let secret = Self { origin: Origin::File(FILES.find(&path).unwrap_or_else(new)) };
         if let Some(text) = recording::replayed(&path) {
             return secret.fixed(Ok(text));
@@ -107,7 +116,7 @@ impl Secret {
     }
 
     fn refused(&self) -> Self {
-        let reason = std::io::Error::other(Author::REFUSAL);
+        let reason = std::io::Error::other(Author::current().refusal());
         self.fixed(Err(self.error(SecretErrorKind::Unreadable, Some(Arc::new(reason)))))
     }
 
@@ -139,7 +148,25 @@ impl Secret {
         Ok(Revealed(text))
     }
 
-    /// Reads the file. A deleted one is an error, so that a token can be revoked.
+    /// Like [`reveal`](Self::reveal), but an emptied file is an error. Use it for a token that your program accepts, so that
+    /// emptying the file revokes the token.
+    ///
+    /// # Errors
+    /// Those of `reveal`.
+    pub fn reveal_current(&self) -> Result<Revealed, SecretError> {
+        let Origin::File(file) = &self.origin else { return self.reveal() };
+        let result = match self.read(&file.path) {
+            Err(error) if error.is_exhaustion() && !file.is_revoked.load(Ordering::Relaxed) => return self.reveal(),
+            Ok(text) if text.is_empty() => Err(self.error(SecretErrorKind::Empty, None)),
+            result => result.map(Arc::new),
+        };
+        file.is_revoked.store(result.is_err(), Ordering::Relaxed);
+        let text = result?;
+        let last_good = file.last_good.get_or_init(|| LastGood::new(Arc::clone(&text)));
+        Ok(Revealed(last_good.update(Ok::<_, SecretError>(text))))
+    }
+
+    /// Reads the file. A deleted one is an error.
     fn read_renewed(&self, file: &SecretFile) -> Result<Arc<Zeroizing<String>>, SecretError> {
         let text = match (self.read(&file.path), file.last_good.get()) {
             (Err(error), Some(last)) if error.is_exhaustion() => return Ok(last.get()),

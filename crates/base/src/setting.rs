@@ -220,7 +220,7 @@ impl<'de> Deserialize<'de> for SizeConfig {
 
 impl<'de> Deserialize<'de> for PathConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        if matches!(Author::current(), Author::Stranger | Author::Tenant(_)) {
+        if matches!(Author::current(), Author::Stranger | Author::OtherAgent | Author::Tenant(_)) {
             return Err(D::Error::custom("a path is not allowed; remove the key"));
         }
         let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };

@@ -26,6 +26,7 @@ const CLUSTER_IDS: &str = "cluster_ids";
 
 impl Registry {
     /// Lets the sinks of [tenants](Self::tenant_integration) connect only to the addresses for which `is_allowed` returns true.
+    /// It replaces the default, which allows the [public addresses](crate::is_public_address).
     ///
     /// It sees each address that a host name resolves to, just before the connection, so a later change in DNS cannot bypass it.
     /// It applies to HTTP, SMTP, AWS and the buttons of all built-in sinks, and to a custom sink whose factory builds an
@@ -35,13 +36,12 @@ impl Registry {
     /// names itself, so deny your networks there.
     ///
     /// ```
-    /// use std::net::IpAddr;
-    /// # use tidegate_config::Registry;
+    /// use std::net::SocketAddr;
+    /// use tidegate_config::{Registry, is_public_address};
     ///
-    /// let registry = Registry::standard().with_address_filter(|address| match address.ip() {
-    ///     IpAddr::V4(ip) => !(ip.is_private() || ip.is_loopback() || ip.is_link_local() || ip.is_unspecified()),
-    ///     IpAddr::V6(_) => false,
-    /// });
+    /// let mail_relay = SocketAddr::from(([10, 0, 0, 25], 587));
+    /// let registry =
+    ///     Registry::standard().with_address_filter(move |address| is_public_address(address.ip()) || address == mail_relay);
     /// ```
     pub fn with_address_filter(self, is_allowed: impl Fn(SocketAddr) -> bool + Send + Sync + 'static) -> Self {
         Self { tenancy: Tenancy::with_filter(is_allowed), ..self }
@@ -61,7 +61,7 @@ impl Registry {
     /// - a Google key with another token service than Google's;
     /// - regular expressions that together need more than 1 MiB (about 90 like `prod-.*`), or would take long to compile.
     ///
-    /// **Set an [address filter](Self::with_address_filter)**, or a tenant can send requests into your network. A webhook follows no
+    /// The sinks connect only to public addresses, unless you set an [address filter](Self::with_address_filter). A webhook follows no
     /// redirect to another host or port. In a custom sink, declare each
     /// path as a [`PathConfig`](crate::PathConfig): its plain strings and its defaults are not checked. The machine's proxy, CA
     /// certificates and AWS endpoint settings still apply.

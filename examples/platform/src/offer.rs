@@ -1,8 +1,8 @@
 //! The sinks that the platform offers, and the rules for the settings of a tenant.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
-use tidegate::config::Registry;
+use tidegate::config::{Registry, is_public_address};
 use tidegate::serde_json::{Map, Value, json};
 use tidegate::sinks::{cloudwatch_metrics, opsgenie, slack};
 
@@ -22,7 +22,7 @@ impl Offer {
             .with_registration(cloudwatch_metrics::registration())
             .with_registration(opsgenie::registration())
             .with_registration(slack::registration())
-            .with_address_filter(move |address| is_public(address.ip()) || exceptions.contains(&address));
+            .with_address_filter(move |address| is_public_address(address.ip()) || exceptions.contains(&address));
         let schemas = registry.schema()["properties"]["integration"]["items"]["anyOf"].as_array().cloned();
         Self { registry, schemas: schemas.unwrap_or_default() }
     }
@@ -73,16 +73,5 @@ impl Offer {
             names.any(|name| name.as_str().is_some_and(|name| name.eq_ignore_ascii_case(sink)))
         };
         self.schemas.iter().filter(is_sink).filter_map(|schema| schema["properties"].as_object()).flatten()
-    }
-}
-
-/// Add the ranges of your own network, if they are not among these.
-fn is_public(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => {
-            let is_reserved = matches!(ip.octets(), [0 | 224.., ..] | [100, 64..128, ..]);
-            !(is_reserved || ip.is_private() || ip.is_loopback() || ip.is_link_local())
-        }
-        IpAddr::V6(ip) => matches!(ip.segments(), [0x2000..0x4000, ..]),
     }
 }

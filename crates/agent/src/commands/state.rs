@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tidegate::config::{SharedState, Storage};
+use tidegate::config::{Registry, SharedState, Storage};
 use tidegate::postgres::{Shard, Transfer};
 use tidegate::router::StateDir;
 use tidegate::sinks::console::escape;
@@ -42,7 +42,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
             format!("{verb} {folder} to {name}: {}.\nStart the agents.\n", summary(&transfer))
         }
         TransferCommand::Export { backup: false, .. } => {
-            let summary = summary(&export(&shard, &settings, dir, &storage, false).await?);
+            let summary = summary(&export(&shard, &settings, dir, &storage, &context.registry, false).await?);
             format!(
                 "Moved {name} to {folder}: {summary}.\n\
                  To change the token or the database: edit [shared_state], then run `{}`.\n\
@@ -51,7 +51,7 @@ pub(crate) async fn run(args: TransferArgs, context: &Context) -> Result<String,
             )
         }
         TransferCommand::Export { backup: true, .. } => {
-            let summary = summary(&export(&shard, &settings, dir, &storage, true).await?);
+            let summary = summary(&export(&shard, &settings, dir, &storage, &context.registry, true).await?);
             format!("Copied {name} to {folder}: {summary}.\n")
         }
     })
@@ -79,11 +79,13 @@ async fn export(
     settings: &SharedState,
     dir: &Path,
     storage: &Storage,
+    registry: &Registry,
     is_backup: bool,
 ) -> Result<Transfer, Failure> {
     // A wrong token must stop the export before the shard is marked. The export reports the errors of the shard itself.
     if let Ok(Some(value)) = sealed::find(&shard.reader()).await {
-        sealed::open(&value, settings.token()).map_err(Failure::Failed)?;
+        let text = sealed::open(&value, settings.token()).map_err(Failure::Failed)?;
+        integrations::check_copy(dir, &text, registry).map_err(Failure::Failed)?;
     }
     let folder = open(dir, storage).await?;
     let transfer = if is_backup { shard.backup(folder.state()).await } else { shard.export(folder.state()).await };

@@ -19,6 +19,7 @@ use tokio::sync::Notify;
 
 use self::file::IntegrationsFile;
 use self::shard::Origin;
+pub(crate) use self::shard::check_copy;
 use crate::failure::Failure;
 use crate::run::configuration::ConfigFile;
 use crate::state_files::INTEGRATIONS as FILE;

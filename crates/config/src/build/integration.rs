@@ -102,9 +102,12 @@ impl Builder<'_> {
         }
         if self.report.document.is_untrusted {
             tenant::check_machine_keys(&section, &entry.metadata);
-        } else if Author::current().is_other_user() && tenant::machine_keys(&section, &entry.metadata).next().is_some()
+        } else if let author = Author::current()
+            && author.is_other_user()
+            // An integration of the API may use the role of whichever machine is active.
+            && tenant::machine_keys(&section, &entry.metadata).any(|key| section.has(key) || !matches!(author, Author::OtherAgent))
         {
-            section.refuse_at("sink", format_args!("cannot use the machine's credentials: {}", Author::REFUSAL));
+            section.refuse_at("sink", format_args!("cannot use the machine's credentials: {}", author.refusal()));
         }
         unreadable::skip_ca_file(&mut section);
         self.report.secrets.borrow_mut().clear();

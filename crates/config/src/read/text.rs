@@ -35,7 +35,7 @@ fn read_variable(name: &str) -> Result<String, ReadError> {
         return Err(ReadError::new(ConfigErrorKind::InvalidValue, INVALID_NAME));
     }
     if Author::current().is_other_user() {
-        let message = format!("cannot read the environment variable {name}: {}", Author::REFUSAL);
+        let message = format!("cannot read the environment variable {name}: {}", Author::current().refusal());
         return Err(ReadError::new(ConfigErrorKind::InvalidValue, message));
     }
     let problem = match std::env::var(name) {

@@ -42,6 +42,8 @@ async fn each_kind_of_connection_passes_the_filter() {
     let buttons = json!({ "sink": "telegram", "chat_id": "-100", "token": "42:a", "buttons": true, "endpoint": url });
     let listener = build(&registry, &buttons).sink().listener().expect("a listener");
     assert!(listener.probe().await.is_err() && was_asked());
+    let by_default = test(&build(&Registry::standard(), &json!({ "sink": "webhook", "url": url }))).await;
+    assert!(by_default.contains("not allowed"), "{by_default}");
     assert_eq!(server.connections(), 0);
 
     let allowed: SocketAddr = server.address();
@@ -64,8 +66,8 @@ async fn a_webhook_follows_only_the_redirects_within_its_service() {
         response
     })
     .await;
-    let webhook =
-        |path| build(&Registry::standard(), &json!({ "sink": "webhook", "url": format!("{}{path}", own.url()) }));
+    let registry = Registry::standard().with_address_filter(|_| true);
+    let webhook = |path| build(&registry, &json!({ "sink": "webhook", "url": format!("{}{path}", own.url()) }));
     assert_eq!(test(&webhook("/moved")).await, "");
     assert!(test(&webhook("/away")).await.contains("redirects to another host"));
     assert_eq!(other.connections(), 0);

@@ -41,10 +41,10 @@ impl IntegrationsFile {
         owner.run(|| Author::UserOfThread.read(&work)).unwrap_or_else(|_| Author::Stranger.read(&work))
     }
 
-    /// Like [`as_owner`](Self::as_owner), for a text from the shard. A file of the directory's owner may have been its source.
-    pub(super) fn as_copy<T: Send>(&self, dir: &Path, work: impl Fn() -> T + Sync) -> T {
-        let is_of_user = dir.metadata().is_ok_and(|found| User::owner(&found).is_some());
-        if is_of_user && self.owner.is_none() { Author::Stranger.read(work) } else { self.as_owner(work) }
+    /// Like [`as_owner`](Self::as_owner), for a text from the shard. Any user who runs one of its agents may have written it.
+    pub(super) fn as_copy<T>(&self, dir: &Path, work: impl FnOnce() -> T) -> T {
+        let is_of_user = self.owner.is_some() || dir.metadata().is_ok_and(|found| User::owner(&found).is_some());
+        if is_of_user { Author::Stranger.read(work) } else { Author::OtherAgent.read(work) }
     }
 
     /// Replaces the file. It keeps its owner, whose integrations would otherwise get the rights of root.

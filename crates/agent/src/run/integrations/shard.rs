@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tidegate::base::Secret;
-use tidegate::config::SharedState;
+use tidegate::config::{Registry, SharedState};
 use tidegate::detect::IssueDetails;
 use tidegate::event::internal::API_INTEGRATIONS_FAILING;
 use tidegate::event::{IssueKey, Resource, Severity};
@@ -110,16 +110,12 @@ impl Integrations {
     fn copy(&self, dir: &Path, text: &str) -> Result<bool, String> {
         // The shared text can have a byte order mark, but the text of the file never has one.
         let text = text.trim_start_matches('\u{feff}');
-        let (path, file) = (dir.join(super::FILE), IntegrationsFile::read(dir));
+        let file = IntegrationsFile::read(dir);
         if file.as_ref().is_ok_and(|present| present.text == text) {
             return Ok(false);
         }
         let file = file.unwrap_or_default();
-        let created = file.as_copy(dir, || Created::parse(&path, text, &self.shared.registry)).map_err(|errors| {
-            // The complete errors quote their lines, which can hold secrets.
-            let messages: Vec<_> = errors.iter().map(tidegate::config::ConfigError::message).collect();
-            format!("this agent cannot run the integrations of the API: {}", messages.join("; "))
-        })?;
+        let created = parse_copy(dir, &file, text, &self.shared.registry)?;
         let is_configured = |name| lock(&self.shared.configured).iter().any(|one| one.integration.name() == name);
         let mut names = created.integrations.iter().map(|created| created.integration().name());
         match names.find(|name| is_configured(*name)) {
@@ -129,11 +125,44 @@ impl Integrations {
     }
 }
 
+/// Fails if the `text` of a shard cannot replace the file in the state directory `dir`.
+pub(crate) fn check_copy(dir: &Path, text: &str, registry: &Registry) -> Result<(), String> {
+    let file = IntegrationsFile::read(dir).unwrap_or_default();
+    if file.text == text { Ok(()) } else { parse_copy(dir, &file, text, registry).map(drop) }
+}
+
+fn parse_copy(dir: &Path, file: &IntegrationsFile, text: &str, registry: &Registry) -> Result<Created, String> {
+    file.as_copy(dir, || Created::parse(&dir.join(super::FILE), text, registry)).map_err(|errors| {
+        // The complete errors quote their lines, which can hold secrets.
+        let messages: Vec<_> = errors.iter().map(tidegate::config::ConfigError::message).collect();
+        format!("this agent cannot run the integrations of the API: {}", messages.join("; "))
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use tidegate::config::Registry;
-
     use super::*;
+
+    #[test]
+    fn a_shared_text_names_no_file_or_variable_of_this_agent() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let private = dir.path().join("private");
+        std::fs::write(&private, "s3cret").expect("written");
+        let integrations = Integrations::new(Some(dir.path()), Arc::new(Registry::standard()));
+        let copy = |keys: &str| integrations.copy(dir.path(), &format!("[[integration]]\nname = 'a'\n{keys}\n"));
+        let webhook = "sink = 'webhook'\nurl = 'https://a.example/'";
+        let aws = "sink = 'cloudwatch-logs'\nsource = 'logs'\ngroup_name = 'a'\nregion = 'eu-west-1'";
+        for keys in [
+            format!("{webhook}\nbearer_token = {{ file = '{}' }}", private.display()),
+            format!("{webhook}\nbearer_token = {{ env = 'PATH' }}"),
+            format!("{webhook}\ndescription = {{ env = 'PATH' }}"),
+            format!("{aws}\nprofile = 'admin'"),
+        ] {
+            assert!(copy(&keys).is_err_and(|error| error.contains("of another agent")), "{keys}: {:?}", copy(&keys));
+            assert_eq!(read_file(dir.path()).as_deref(), Ok(""));
+        }
+        assert_eq!([&format!("{webhook}\nbearer_token = 'own'"), aws].map(copy), [Ok(true), Ok(true)]);
+    }
 
     #[test]
     fn a_shared_text_with_a_byte_order_mark_is_copied_once() {
