@@ -26,6 +26,7 @@ mod limits;
 mod location;
 mod logging;
 mod measure;
+mod own_token;
 mod program;
 mod prompt;
 mod query;

@@ -143,6 +143,7 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
                 member: None,
                 node_agents: None,
                 missing_heartbeat: "",
+                login: None,
             };
             answer_when_stopped(tools, &dir, config.as_ref(), request).await?
         }

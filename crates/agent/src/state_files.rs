@@ -11,10 +11,12 @@ pub(crate) const INTEGRATIONS: &str = "integrations.toml";
 /// The summary of the configuration at the last start.
 pub(crate) const LAST_START: &str = "last-start.txt";
 pub(crate) const SOCKET: &str = "control.sock";
+/// The token with which the other accounts of the machine use the status page.
+pub(crate) const STATUS_TOKEN: &str = "status-token";
 
 /// All files and subdirectories.
 #[cfg(unix)]
-pub(crate) const ALL: [&str; 18] = [
+pub(crate) const ALL: [&str; 20] = [
     "bulk",
     "database-id",
     "database-id.new",
@@ -29,10 +31,12 @@ pub(crate) const ALL: [&str; 18] = [
     "peers.new",
     "state.log",
     "state.new",
+    "status-token.new",
     DATABASE,
     INTEGRATIONS,
     LAST_START,
     SOCKET,
+    STATUS_TOKEN,
 ];
 
 /// Opens a file for reading.

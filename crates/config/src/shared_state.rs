@@ -13,6 +13,7 @@ pub struct SharedState {
     pub(crate) name: String,
     pub(crate) lease: Duration,
     pub(crate) ca_file: Option<PathBuf>,
+    pub(crate) allow_http: bool,
 }
 
 impl SharedState {
@@ -49,5 +50,10 @@ impl SharedState {
     /// Returns the file with the authorities that have signed the certificates of the other agents, `ca_file`.
     pub fn ca_file(&self) -> Option<&Path> {
         self.ca_file.as_deref()
+    }
+
+    /// Returns whether the agents may use plain HTTP across the network, `allow_http`. The program has to check it.
+    pub fn allows_http(&self) -> bool {
+        self.allow_http
     }
 }

@@ -54,6 +54,9 @@ pub enum SubmitError {
     /// The router has stopped. The node agent must send the batch again.
     #[error("the router stopped before it saved the batch")]
     Stopped,
+    /// The sender may not report for a cluster of the batch. It must keep the batch.
+    #[error("{0}")]
+    OtherCluster(String),
 }
 
 impl Agents {
@@ -134,7 +137,14 @@ impl Agents {
     /// # Errors
     /// If the body is invalid, or the router stops.
     pub async fn submit(&self, body: &[u8]) -> Result<(), SubmitError> {
-        let batch = Batch::parse(body).map_err(SubmitError::Invalid)?;
+        self.submit_for(body, None).await
+    }
+
+    /// Like [`submit`](Self::submit), for a sender whose token may be limited to one `cluster`.
+    #[doc(hidden)]
+    pub async fn submit_for(&self, body: &[u8], cluster: Option<&str>) -> Result<(), SubmitError> {
+        let mut batch = Batch::parse(body).map_err(SubmitError::Invalid)?;
+        cluster.map_or(Ok(()), |cluster| batch.limit_to(cluster)).map_err(SubmitError::OtherCluster)?;
         let (ack, saved) = Ack::for_logs();
         self.sender.send((batch, ack)).await.map_err(|_| SubmitError::Stopped)?;
         saved.await.map_err(|_| SubmitError::Stopped)
@@ -202,7 +212,7 @@ impl State {
         intake.with_cursor(self.to_cursor()).with_ack(ack)
     }
 
-    fn accept(&mut self, Batch { sent_at, mut items }: Batch, agents: &Agents) -> Vec<Signal> {
+    fn accept(&mut self, Batch { sent_at, mut items, .. }: Batch, agents: &Agents) -> Vec<Signal> {
         let now = agents.clock.system_time();
         remove_long_names(&mut items);
         self.positions.keep_new(&mut items, now);

@@ -1,8 +1,9 @@
 //! The sink of a node agent.
 
+use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,11 +14,11 @@ use serde::Deserialize;
 use tidegate_base::setting::{PathConfig, SettingError, SettingErrorKind};
 use tidegate_base::{Clock, Secret, SystemClock};
 use tidegate_delivery::log_position;
-use tidegate_event::EventKind;
+use tidegate_event::{EventKind, Name};
 use tidegate_http::{Call, HttpTransport, Transport, Verdict, failure, rejection, reveal, tls};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Registration, Sink, SinkError, SinkErrorKind};
 
-use crate::wire::{Batch, Item, MAX_BYTES, MAX_ITEMS, PATH, is_measurement};
+use crate::wire::{Batch, Item, MAX_BYTES, MAX_ITEMS, PATH, Pulse, is_measurement};
 
 /// The size of a batch in memory. Its JSON usually stays below 1 MiB, the default limit of nginx.
 const BATCH_BYTES: usize = 512 * 1024;
@@ -60,6 +61,8 @@ pub struct Forwarder {
     urls: Vec<String>,
     /// The index of the URL to try first.
     current: AtomicUsize,
+    /// The clusters of the live pulses so far.
+    clusters: Mutex<BTreeSet<Option<Name>>>,
     token: Secret,
     transport: Box<dyn Transport>,
     clock: Arc<dyn Clock>,
@@ -82,7 +85,7 @@ impl Forwarder {
             .with_batch_bytes(BATCH_BYTES)
             .with_deduplication();
         let (transport, clock) = (Box::new(transport), Arc::new(SystemClock::new()));
-        Ok(Self { profile, urls, current: AtomicUsize::new(0), token, transport, clock })
+        Ok(Self { profile, urls, current: AtomicUsize::new(0), clusters: Mutex::default(), token, transport, clock })
     }
 
     /// Sets the clock, which must be that of the sources. Default: the system clock.
@@ -133,8 +136,14 @@ impl Forwarder {
 
     fn body(&self, batch: &[Delivery]) -> Result<Bytes, SinkError> {
         let items = batch.iter().map(|one| Item { position: log_position(one), event: &*one.event });
-        let items = items.filter(|item| item.position.is_none() || !is_measurement(item.event)).collect();
-        let body = serde_json::to_vec(&Batch { sent_at: self.clock.system_time(), items });
+        let items: Vec<_> = items.filter(|item| item.position.is_none() || !is_measurement(item.event)).collect();
+        let pulses = items.iter().filter(|item| item.position.is_none()).filter_map(|item| Pulse::of(item.event));
+        let clusters = {
+            let mut clusters = self.clusters.lock().unwrap_or_else(PoisonError::into_inner);
+            clusters.extend(pulses.map(|pulse| pulse.node.cluster));
+            clusters.clone()
+        };
+        let body = serde_json::to_vec(&Batch { sent_at: self.clock.system_time(), clusters, items });
         let invalid = |error| SinkError::new(SinkErrorKind::Misconfigured, "cannot write the batch").with_source(error);
         body.map(Bytes::from).map_err(invalid)
     }

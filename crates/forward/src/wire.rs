@@ -1,11 +1,12 @@
 //! The body of `POST /v1/forward`, and the samples that carry the state of a node agent.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{LOGS_READABLE, SUPPLY};
-use tidegate_event::{Event, Labels, Resource, Sample, Signal, text, time};
+use tidegate_event::{Event, Labels, Name, Resource, Sample, Signal, text, time};
 
 use crate::volumes::VolumeList;
 
@@ -31,6 +32,9 @@ pub(crate) struct Batch<E = Event> {
     /// The time of the request by the node's clock. The age of a sample follows from it, even if that clock is wrong.
     #[serde(with = "time")]
     pub(crate) sent_at: DateTime<Utc>,
+    /// The clusters in the node's present configuration. Version 0.1.7 sends none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) clusters: BTreeSet<Option<Name>>,
     pub(crate) items: Vec<Item<E>>,
 }
 
@@ -52,6 +56,34 @@ impl Batch {
             Some(item) => Err(format!("the batch has the type `{}`; valid: log, metric", item.event.kind())),
             None => Ok(batch),
         }
+    }
+
+    /// Leaves only events of `cluster`, for which the sender has its token. The error says which other one it reports for.
+    ///
+    /// If the node is configured for that cluster alone, other events have waited since before a rename. Refusing them would
+    /// block all later ones, so its lines get the new name.
+    pub(crate) fn limit_to(&mut self, cluster: &str) -> Result<(), String> {
+        let is_own = |name: &Option<Name>| name.as_deref() == Some(cluster);
+        let mut named = self.items.iter().map(|item| &item.event.resource().cluster);
+        let Some(other) = named.clone().find(|name| !is_own(name)) else { return Ok(()) };
+        let is_renamed = if self.clusters.is_empty() { named.any(is_own) } else { self.clusters.iter().all(is_own) };
+        if !is_renamed {
+            let other = other
+                .as_ref()
+                .map_or("no cluster".to_owned(), |name| format!("cluster {}", text::line(name, MAX_NAME)));
+            return Err(format!(
+                "the token is valid only for cluster {cluster}, and the node reports for {other}; correct `cluster` on the node, or \
+                 install it again with `tidegate init --node-agents`"
+            ));
+        }
+        self.items.retain_mut(|item| match &mut item.event {
+            Event::Log(record) => {
+                record.resource.cluster = Some(cluster.into());
+                true
+            }
+            event => is_own(&event.resource().cluster),
+        });
+        Ok(())
     }
 
     /// Returns whether the batch has only samples without a position. The node does not repeat those.
@@ -143,7 +175,33 @@ fn named<'a>(event: &'a Event, name: &str) -> Option<&'a Sample> {
 
 #[cfg(test)]
 mod tests {
+    use tidegate_event::LogRecord;
+
     use super::*;
+
+    #[test]
+    fn token_of_a_cluster_reports_for_no_other_and_a_former_name_blocks_nothing() {
+        let limited = |configured: &[&str], lines: &[&str]| {
+            let line = |cluster: &&str| {
+                let record = LogRecord::new(Resource::new().with_cluster(*cluster), "a line", DateTime::UNIX_EPOCH);
+                Item { position: Some((1, 1)), event: record.into() }
+            };
+            let clusters = configured.iter().map(|name| Some((*name).into())).collect();
+            let mut batch = Batch { sent_at: DateTime::UNIX_EPOCH, clusters, items: lines.iter().map(line).collect() };
+            batch.limit_to("own").ok()?;
+            Some(batch.items.iter().filter(|item| item.event.resource().cluster.as_deref() == Some("own")).count())
+        };
+        for (configured, lines, expected) in [
+            (&["other"][..], &["own"][..], Some(1)),
+            (&["other"], &["own", "other"], None),
+            (&["own", "other"], &["other"], None),
+            (&["own"], &["former", "former"], Some(2)),
+            (&[], &["former", "own"], Some(2)),
+            (&[], &["other"], None),
+        ] {
+            assert_eq!(limited(configured, lines), expected, "{configured:?} {lines:?}");
+        }
+    }
 
     #[test]
     fn carries_the_end_of_a_gap() {

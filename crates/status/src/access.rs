@@ -9,14 +9,18 @@ use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, WWW_AUTHENTICATE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode, Uri};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use tidegate_base::{Revealed, Secret};
+use tidegate_base::{Revealed, Secret, SecretError};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
+use self::local::Client;
 use crate::intake::quoted;
 use crate::response::Refusal;
 
+pub(crate) mod account;
+pub(crate) mod local;
 pub(crate) mod logins;
+pub(crate) mod node_token;
 pub(crate) mod session;
 pub(crate) mod visitor;
 
@@ -51,6 +55,15 @@ impl Area {
         }
     }
 
+    /// Returns the refusal of a client that is not on this machine, for `reason`.
+    fn refuse_remote(self, reason: &str) -> Refusal {
+        let section = self.section();
+        let reason = format!(
+            "only requests from this machine are accepted without a token, and {reason}; set `token` in {section}"
+        );
+        Refusal::new(StatusCode::FORBIDDEN, reason)
+    }
+
     fn name(self) -> &'static str {
         match self {
             Self::Notifications => "notifications",
@@ -70,18 +83,15 @@ pub(crate) enum Role {
     Reader,
 }
 
-/// An extension of each request that an authenticated standby has forwarded.
+/// The client at a standby. An extension of each request that an authenticated standby has forwarded.
 #[derive(Clone)]
-pub(crate) struct Forwarded {
-    /// The result of [`not_local`] at the standby.
-    pub(crate) not_local: Option<String>,
-}
+pub(crate) struct Forwarded(pub(crate) Client);
 
-/// Checks the bearer token, or without one that the request comes from this machine.
+/// Checks the bearer token, or without one that the request comes from any account of this machine.
 pub(crate) fn authorize(area: Area, token: Option<&str>, head: &Parts) -> Result<(), Refusal> {
     match token {
         Some(token) => check_token(area, token, &head.headers),
-        None => check_local(area, head),
+        None => not_local(head).map_or(Ok(()), |reason| Err(area.refuse_remote(&reason))),
     }
 }
 
@@ -101,14 +111,24 @@ impl Token {
         self.secret.is_some()
     }
 
-    /// Reads the token in a blocking thread.
+    /// Reads the token that clients must have. It ends when its file is emptied or deleted.
     pub(crate) async fn reveal(&self) -> Result<Option<Revealed>, Refusal> {
+        self.read(Secret::reveal_current).await
+    }
+
+    /// Reads the token for a request of this agent. The last valid one stays in use while its file is empty.
+    pub(crate) async fn reveal_to_send(&self) -> Result<Option<Revealed>, Refusal> {
+        self.read(Secret::reveal).await
+    }
+
+    /// Calls `reveal` in a blocking thread.
+    async fn read(&self, reveal: fn(&Secret) -> Result<Revealed, SecretError>) -> Result<Option<Revealed>, Refusal> {
         let Some(secret) = self.secret.clone() else { return Ok(None) };
         // The semaphore is never closed.
         let permit = Arc::clone(&self.reads).acquire_owned().await;
         let read = move || {
             let _permit = permit; // also if the client disconnects
-            secret.reveal()
+            reveal(&secret)
         };
         let error: Box<dyn Error + Send + Sync> = match spawn_blocking(read).await {
             Ok(Ok(revealed)) => return Ok(Some(revealed)),
@@ -159,18 +179,10 @@ pub(crate) fn is_equal(found: &[u8], expected: &[u8]) -> bool {
     found.iter().zip(expected).fold(0, |differs, (a, b)| differs | (a ^ b)) == 0
 }
 
-fn check_local(area: Area, head: &Parts) -> Result<(), Refusal> {
-    let Some(reason) = not_local(head) else { return Ok(()) };
-    let section = area.section();
-    let reason =
-        format!("only requests from this machine are accepted without a token, and {reason}; set `token` in {section}");
-    Err(Refusal::new(StatusCode::FORBIDDEN, reason))
-}
-
 /// Returns the reason why a request does not count as one from this machine; `None` if it does.
-pub(crate) fn not_local(head: &Parts) -> Option<String> {
-    if let Some(Forwarded { not_local }) = head.extensions.get() {
-        return not_local.clone();
+fn not_local(head: &Parts) -> Option<String> {
+    if let Some(Forwarded(client)) = head.extensions.get() {
+        return if let Client::Remote(reason) = client { Some(reason.clone()) } else { None };
     }
     let Some(ConnectInfo(peer)) = head.extensions.get::<ConnectInfo<SocketAddr>>() else {
         return Some("this server does not provide the client's address".to_owned());

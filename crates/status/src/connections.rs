@@ -25,6 +25,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Tls;
+use crate::access::account::Owner;
 use crate::opening::Opening;
 
 /// The maximum number of open connections. Each takes a file descriptor, and the sources, stores and integrations need
@@ -150,7 +151,7 @@ impl Connections {
         let mut running = self.running.subscribe();
         let service = self.service.clone();
         let (tls, refused) = (self.tls.clone(), self.refused.clone());
-        let idle = idle_since.clone();
+        let (idle, owner) = (idle_since.clone(), Owner::new(stream.local_addr().ok()));
         let task = self.tasks.spawn(async move {
             let report = |cause: Option<RefusalCause>| {
                 if let Some((refused, cause)) = refused.as_ref().zip(cause) {
@@ -163,7 +164,7 @@ impl Connections {
                 _ = running.changed() => None,
             };
             if let Some(stream) = stream {
-                serve(stream, peer, service, idle, running).await;
+                serve(stream, (peer, owner), service, idle, running).await;
             }
         });
         self.open.push(Connection { task, idle_since });
@@ -193,7 +194,7 @@ async fn open(stream: TcpStream, tls: Option<Tls>, report: impl Fn(Option<Refusa
 
 async fn serve(
     stream: Box<dyn Stream>,
-    peer: SocketAddr,
+    (peer, owner): (SocketAddr, Owner),
     service: Router,
     idle_since: IdleSince,
     mut running: watch::Receiver<()>,
@@ -202,6 +203,7 @@ async fn serve(
     let stop = Stop(running.clone());
     let respond = service_fn(move |mut request: hyper::Request<Incoming>| {
         request.extensions_mut().insert(ConnectInfo(peer));
+        request.extensions_mut().insert(owner.clone());
         request.extensions_mut().insert(stop.clone());
         request.extensions_mut().insert(idle_since.clone());
         // Without a body, the response does not depend on the client.

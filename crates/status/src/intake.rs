@@ -6,14 +6,16 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::http::header::{ALLOW, CONTENT_TYPE};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
 use futures::future::join_all;
-use tidegate_event::Notification;
+use tidegate_event::{ControlPlaneEvent, Notification, Signal};
 use tidegate_router::{Handle, RouterError, RouterErrorKind};
 use tokio::time::sleep;
 
+use crate::access::local::Client;
 use crate::access::{Area, Token};
 use crate::response::Refusal;
 use crate::{Notifications, health};
@@ -79,10 +81,13 @@ impl Intake {
     }
 
     async fn accept(&self, request: Request) -> Result<Response, Refusal> {
-        let (body, _permit) = self.gate.read(request, body::MAX_MIB).await?;
+        let (head, body) = request.into_parts();
+        self.gate.authorize(&head).await?;
+        let (body, _permit) = self.gate.read(&head, body, body::MAX_MIB).await?;
         tree::check_size(&body)?;
         let parsed = ParsedBody::parse(&body, self.notifications.clock.system_time());
         let parsed = parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))?;
+        self.check_effects(&head, parsed.all()).await?;
         // It reads the state first, so the router may not have the notifications yet when an outage is known.
         match self.wait_for(self.publish_new(parsed.all())).await {
             Ok(verdicts) => verdict::respond(&parsed, &verdicts),
@@ -93,6 +98,23 @@ impl Intake {
                 Err(Refusal::temporary(reason))
             }
         }
+    }
+
+    /// Refuses an event that stops the monitoring, unless its sender has the token or is trusted.
+    async fn check_effects(&self, head: &Parts, all: &[ParsedNotification]) -> Result<(), Refusal> {
+        let stops = |one: &&Notification| matches!(ControlPlaneEvent::effect_of(one), Some(Signal::Retired { .. }));
+        let Some(Notification { kind, .. }) = all.iter().map(|one| &one.notification).find(stops) else {
+            return Ok(());
+        };
+        if self.notifications.token.is_some() || Client::of(head).await.check().is_ok() {
+            return Ok(());
+        }
+        let reason = format!(
+            "`{kind}` stops the monitoring of a cluster, so only root and tidegate's own user can post it without a token; set \
+             `token` in `[intake]`, and send it as the bearer token"
+        );
+        tracing::warn!(reason, "a notification was refused");
+        Err(Refusal::new(StatusCode::FORBIDDEN, reason))
     }
 
     /// Publishes the notifications that the router has not stored before, or that had no recipient. Returns a verdict for each.

@@ -27,13 +27,12 @@
 //! `/api/v1/openapi.json` describes the API. `/guide` explains each kind of issue, and needs no login; to link to it in
 //! alerts, use [`RouterBuilder::with_guide`](tidegate_router::RouterBuilder::with_guide).
 //!
-//! Without a token, only loopback connections are accepted, as for notifications. With a token, browsers log in with a
-//! form, and API clients send it as bearer token. Changes that a page of another website requests are rejected. A
+//! Without a token, only loopback connections are accepted, and on Linux only those of root and of the program's own user.
+//! With a token, browsers log in with a form, and API clients send it as bearer token. Changes that a page of another website requests are rejected. A
 //! [second token](StatusPage::with_read_token) gives read-only access.
 //!
-//! **Behind a reverse proxy, set a token, or forward only `/health` and `/metrics`.** The connections of a proxy on this
-//! machine are loopback connections too. The server rejects them only if the proxy adds headers such as `x-forwarded-for`,
-//! which nginx does not do by default. For a sub-path, see [`StatusPage::with_external_url`].
+//! **Behind a reverse proxy, set a token, or forward only `/health` and `/metrics`.** A proxy that runs as root or as the
+//! program's user is trusted, unless it adds headers such as `x-forwarded-for`. For a sub-path, see [`StatusPage::with_external_url`].
 //!
 //! # Integrations API
 //! With [`StatusPage::with_integrations`], the command-line tool and the Terraform provider of KurrentDB's managed cloud can
@@ -95,7 +94,7 @@
 //! | 202 | the notification is durable; repeating it, or sending a lower revision, has no effect |
 //! | 400 | the body is invalid, or has more than 50,000 objects and lists |
 //! | 401 | the bearer token is missing or wrong |
-//! | 403 | no token is configured, and the request does not come from this machine |
+//! | 403 | no token is configured, and the request does not come from this machine, or another account posts `instances-provision-failed` |
 //! | 405 | the method is not `POST` |
 //! | 408 | the body did not arrive within 10 s |
 //! | 409 | the id and revision were already used for another `kind`, `resource` or `severity` |
@@ -149,14 +148,17 @@ pub mod fuzzing {
     pub use crate::alertmanager::fuzz as alerts;
 }
 
+#[doc(hidden)]
+pub use access::{local::OtherAccounts, node_token::node_token};
 pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};
+#[doc(hidden)]
+pub use notifications::BatchError;
 pub use notifications::Notifications;
 pub use peers::{AgentRole, AgentStatus, PeerRole, Peers};
 pub use serve::{Bound, Status};
 pub use standby::Standby;
 pub use status_page::StatusPage;
-#[doc(hidden)]
 #[doc(hidden)]
 pub use tidegate_health::HealthReport;
 pub use tls::Tls;

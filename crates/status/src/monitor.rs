@@ -123,7 +123,7 @@ impl Monitor {
         self.clock.system_time()
     }
 
-    /// Checks the token or session of a request, or without a token that it comes from this machine. Rejects changes by
+    /// Checks the token or session of a request, or without a token that its client is trusted. Rejects changes by
     /// pages of other websites, and with the read-only token.
     pub(crate) async fn authorize(&self, head: &Parts) -> Result<Visitor, Refusal> {
         let is_change = !head.method.is_safe();

@@ -2,14 +2,34 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use futures::TryFutureExt as _;
 use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
 
 /// Saves a heartbeat, or a failure with its text. Returns whether it is durable.
 pub(crate) type Report = Arc<dyn Fn(Option<String>) -> BoxFuture<'static, bool> + Send + Sync>;
 
-/// Saves the batch of a node agent. Returns whether it is durable, or why it is invalid.
-pub(crate) type Submit = Arc<dyn Fn(Vec<u8>) -> BoxFuture<'static, Result<bool, String>> + Send + Sync>;
+/// Saves the batch of a node agent, whose token may be that of one cluster. Returns whether the batch is durable.
+type Submit = Arc<dyn Fn(Vec<u8>, Option<String>) -> BoxFuture<'static, Result<bool, BatchError>> + Send + Sync>;
+
+/// The settings for the batches of node agents.
+#[derive(Clone)]
+pub(crate) struct NodeAgents {
+    pub(crate) token: Secret,
+    /// Whether `submit` can limit a batch to one cluster.
+    pub(crate) has_cluster_tokens: bool,
+    pub(crate) submit: Submit,
+}
+
+/// The reason why the batch of a node agent is refused.
+#[derive(Debug)]
+#[doc(hidden)]
+pub enum BatchError {
+    /// It will never be valid.
+    Invalid(String),
+    /// Its token is that of another cluster.
+    OtherCluster(String),
+}
 
 /// Settings of the notifications API, for [`Status::with_notifications`](crate::Status::with_notifications).
 #[derive(Clone)]
@@ -17,7 +37,7 @@ pub struct Notifications {
     pub(crate) token: Option<Secret>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) heartbeats: BTreeMap<String, Report>,
-    pub(crate) node_agents: Option<(Secret, Submit)>,
+    pub(crate) node_agents: Option<NodeAgents>,
 }
 
 impl Notifications {
@@ -28,7 +48,7 @@ impl Notifications {
 
     /// Sets the bearer token. Every request then needs it, from this machine too.
     ///
-    /// The secret is read for each request, so a new token is valid immediately. To accept notifications from other
+    /// The secret is read for each request, so a new token is valid immediately, and an empty file accepts none. To accept notifications from other
     /// machines, use [TLS](crate::Status::with_tls) or a reverse proxy with TLS.
     pub fn with_token(mut self, token: Secret) -> Self {
         self.token = Some(token);
@@ -57,7 +77,24 @@ impl Notifications {
     where
         F: Future<Output = Result<bool, String>> + Send + 'static,
     {
-        self.node_agents = Some((token, Arc::new(move |body| Box::pin(submit(body)))));
+        let submit: Submit = Arc::new(move |body, _| Box::pin(submit(body).map_err(BatchError::Invalid)));
+        self.node_agents = Some(NodeAgents { token, has_cluster_tokens: false, submit });
+        self
+    }
+
+    /// Like [`with_node_agents`](Self::with_node_agents), and also accepts the [token of a cluster](crate::node_token).
+    /// `submit` then receives that cluster.
+    #[doc(hidden)]
+    pub fn with_node_agents_of_clusters<F>(
+        mut self,
+        token: Secret,
+        submit: impl Fn(Vec<u8>, Option<String>) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<bool, BatchError>> + Send + 'static,
+    {
+        let submit: Submit = Arc::new(move |body, cluster| Box::pin(submit(body, cluster)));
+        self.node_agents = Some(NodeAgents { token, has_cluster_tokens: true, submit });
         self
     }
 

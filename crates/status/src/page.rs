@@ -180,7 +180,7 @@ async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response
             };
             visitor.run(respond).await
         }
-        Err(refusal) if refusal.code == StatusCode::UNAUTHORIZED && is_get => login::page(&monitor, &head),
+        Err(refusal) if refusal.code == StatusCode::UNAUTHORIZED && is_get => login::page(&monitor, &head, &refusal),
         Err(refusal) => refuse(refusal),
     }
 }

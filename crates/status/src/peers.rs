@@ -23,6 +23,7 @@ use client::Client;
 use kept::KeptAlerts;
 
 pub(crate) mod client;
+pub(crate) mod forwarded;
 pub(crate) mod kept;
 pub(crate) mod relay;
 pub(crate) mod routes;

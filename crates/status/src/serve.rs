@@ -16,8 +16,8 @@ use crate::monitor::Monitor;
 use crate::peers::relay;
 use crate::peers::routes as peer_routes;
 use crate::{
-    Notifications, Peers, Standby, StatusError, StatusPage, Tls, alertmanager, api, cloud, health, metrics, page,
-    proxy, response, standby,
+    Notifications, OtherAccounts, Peers, Standby, StatusError, StatusPage, Tls, alertmanager, api, cloud, health,
+    metrics, page, proxy, response, standby,
 };
 
 /// The time limit for open requests at shutdown. A client that does not read must not delay the end of the program.
@@ -33,6 +33,7 @@ pub struct Status {
     notes: Arc<[String]>,
     tls: Option<Tls>,
     peers: Option<Peers>,
+    other_accounts: OtherAccounts,
     is_only_for_node_agents: bool,
 }
 
@@ -47,6 +48,7 @@ impl Status {
             notes: Arc::default(),
             tls: None,
             peers: None,
+            other_accounts: OtherAccounts::default(),
             is_only_for_node_agents: false,
         }
     }
@@ -87,6 +89,13 @@ impl Status {
         self
     }
 
+    /// Sets the access of the machine's other accounts. Default: they need a configured token.
+    #[doc(hidden)]
+    pub fn with_other_accounts(mut self, access: OtherAccounts) -> Self {
+        self.other_accounts = access;
+        self
+    }
+
     /// Serves HTTPS instead of HTTP. Default: HTTP. It has no effect on [`into_service`](Self::into_service).
     ///
     /// To renew the certificate, serve [the same listener](Bound::listener) with a new `Status`.
@@ -123,18 +132,18 @@ impl Status {
     /// Returns the routes, for use in your own axum 0.8 server, also below a path: `nest("/ops", status.into_service())`.
     ///
     /// Serve them with `into_make_service_with_connect_info::<SocketAddr>()`: without the client's address,
-    /// notifications need a token.
+    /// all clients need a token.
     ///
     /// An open page renews its event stream every 5 s, so it delays a graceful shutdown by at most that time.
     pub fn into_service(self) -> Router {
-        let peers = self.peers.clone();
-        with_peers(self.into_routes().all, peers)
+        let (peers, other_accounts) = (self.peers.clone(), self.other_accounts.clone());
+        with_peers(other_accounts.protect(self.into_routes().all), peers)
     }
 
     fn into_routes(self) -> Routes {
         let (mut service, mut paths, mut only_pages) = (Router::new(), Vec::new(), None);
-        if let Some((token, submit)) = self.notifications.as_ref().and_then(|one| one.node_agents.clone()) {
-            service = service.route(forward::PATH, forward::route(self.handle.clone(), token, submit));
+        if let Some(node_agents) = self.notifications.as_ref().and_then(|one| one.node_agents.clone()) {
+            service = service.route(forward::PATH, forward::route(self.handle.clone(), node_agents));
             paths.push(forward::PATH);
         }
         if self.is_only_for_node_agents {
@@ -218,8 +227,10 @@ impl Server {
             Self::Status(status) => {
                 let (tls, peers) = (status.tls.clone(), status.peers.clone());
                 let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
+                let other_accounts = status.other_accounts.clone();
                 let refused = status.accepts_alerts.then(|| status.handle.refused_posts().clone());
-                let service = with_peers(proxy::with_sub_path(status.into_routes(), external_url), peers);
+                let service =
+                    with_peers(other_accounts.protect(proxy::with_sub_path(status.into_routes(), external_url)), peers);
                 Connections::new(service, tls, refused)
             }
             Self::Standby(standby) => {

@@ -12,7 +12,7 @@ use crate::access::{Area, Token};
 use crate::intake::Gate;
 use crate::peers::routes;
 use crate::serve::{Server, listen};
-use crate::{Bound, Notifications, Peers, StatusError, Tls, alertmanager, health, metrics};
+use crate::{Bound, Notifications, OtherAccounts, Peers, StatusError, Tls, alertmanager, health, metrics};
 
 pub(crate) mod alerts;
 mod forward;
@@ -27,12 +27,13 @@ pub struct Standby {
     pub(crate) peers: Peers,
     pub(crate) tls: Option<Tls>,
     alerts: Option<Notifications>,
+    other_accounts: OtherAccounts,
 }
 
 impl Standby {
     /// Creates a server that forwards to the active agent of `peers`.
     pub fn new(peers: Peers) -> Self {
-        Self { peers, tls: None, alerts: None }
+        Self { peers, tls: None, alerts: None, other_accounts: OtherAccounts::default() }
     }
 
     /// Keeps the alerts that are posted with the token of `notifications` until an active agent has saved them. Default:
@@ -41,6 +42,13 @@ impl Standby {
     /// The client receives 200 only once they are saved. After a takeover, the [`Status`](crate::Status) submits the rest.
     pub fn with_alerts(mut self, notifications: Notifications) -> Self {
         self.alerts = Some(notifications);
+        self
+    }
+
+    /// Sets the access of the machine's other accounts. Default: they need a configured token.
+    #[doc(hidden)]
+    pub fn with_other_accounts(mut self, access: OtherAccounts) -> Self {
+        self.other_accounts = access;
         self
     }
 
@@ -67,7 +75,7 @@ impl Standby {
     }
 
     pub(crate) fn into_service(self) -> Router {
-        let Self { peers, alerts, .. } = self;
+        let Self { peers, alerts, other_accounts, .. } = self;
         let (for_metrics, for_forward) = (peers.clone(), peers.clone());
         let forward = async move |request: Request| forward::forward(for_forward, request).await;
         let mut service = Router::new()
@@ -81,6 +89,6 @@ impl Standby {
             let accept = alerts::route(peers.clone(), gate).fallback(forward.clone());
             service = service.merge(alertmanager::of_standby(accept));
         }
-        routes::with_authentication(service.fallback(forward), peers)
+        routes::with_authentication(other_accounts.protect(service.fallback(forward)), peers)
     }
 }

@@ -31,7 +31,7 @@ pub struct StatusPage {
 }
 
 impl StatusPage {
-    /// Creates the default settings: no token, so only requests from this machine are accepted.
+    /// Creates the default settings: no token, so only root and the program's own user have access, from this machine.
     pub fn new() -> Self {
         Self {
             token: None,

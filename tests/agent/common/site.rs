@@ -1,5 +1,8 @@
 //! A configuration file with the state of the program, which outlive its process.
 
+use std::fs::File;
+use std::os::fd::AsRawFd as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
@@ -15,6 +18,8 @@ pub(crate) struct Site {
     program: PathBuf,
     /// A process whose mounts the program uses.
     mounts: Option<u32>,
+    /// Another user who runs the program, and the program's open file.
+    user: Option<(u32, File)>,
     variables: Vec<(String, String)>,
 }
 
@@ -22,7 +27,7 @@ impl Site {
     /// Creates a site. Relative paths in `config` start in its folder.
     pub(crate) fn new(config: &str) -> Self {
         let folder = TempDir::new().expect("created");
-        let site = Self { folder, program: PROGRAM.into(), mounts: None, variables: Vec::new() };
+        let site = Self { folder, program: PROGRAM.into(), mounts: None, user: None, variables: Vec::new() };
         site.write("tidegate.toml", format!("state_dir = \"state\"\n{config}"));
         site
     }
@@ -35,6 +40,14 @@ impl Site {
     /// Makes the program use the mounts of the process with this ID.
     pub(crate) fn with_mounts_of(self, process: u32) -> Self {
         Self { mounts: Some(process), ..self }
+    }
+
+    /// Gives the folder to this user, who then runs the program. It needs root.
+    pub(crate) fn with_user(self, user: u32) -> Self {
+        std::os::unix::fs::chown(self.folder.path(), Some(user), Some(user)).expect("changed");
+        // The user may be unable to enter the program's directory.
+        let file = File::open(&self.program).expect("opened");
+        Self { program: format!("/proc/self/fd/{}", file.as_raw_fd()).into(), user: Some((user, file)), ..self }
     }
 
     /// Sets an environment variable for the program.
@@ -64,6 +77,9 @@ impl Site {
             }
             None => command(&self.program, args),
         };
+        if let Some((user, _)) = self.user {
+            command.uid(user).gid(user).current_dir(self.folder.path());
+        }
         command.arg("--config").arg(self.path("tidegate.toml")).envs(self.variables.iter().cloned());
         command
     }
@@ -113,7 +129,7 @@ impl Site {
     pub(crate) fn start_with(&self, flags: &[&str]) -> Agent {
         let mut command = self.command(&[&["run"], flags].concat());
         let output = tempfile::NamedTempFile::new_in(self.folder.path()).expect("created").into_temp_path();
-        let file = std::fs::File::options().append(true).open(&output).expect("opened");
+        let file = File::options().append(true).open(&output).expect("opened");
         command.stdout(file.try_clone().expect("cloned")).stderr(file);
         Agent { child: command.spawn().expect("started"), output }
     }

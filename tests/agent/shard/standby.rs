@@ -9,9 +9,10 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use serde_json::{Value, json};
 use tidegate::base::{Clock, SystemClock};
 
+use crate::common::http::send_as;
 use crate::common::{TIME_LIMIT, assert_contains, wait_until};
 use crate::receiver::{CLOSED, OPENED};
-use crate::setup::{Alert, Member, SHORT, Shard, start_database};
+use crate::setup::{Alert, LONG, Member, SHORT, Shard, start_database};
 
 fn edit(member: &Member, before: &str, after: &str) {
     let text = std::fs::read_to_string(member.site.path("tidegate.toml")).expect("readable");
@@ -110,4 +111,28 @@ async fn a_mute_of_monitoring_down_is_refused() {
         let response = b.request("POST /api/v1/mutes", &mute).await.expect("a response");
         assert!(response.status == 400 && response.body.contains("cannot cover"), "{response:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_checks_the_account_and_its_own_token() {
+    const OTHER: u32 = 902;
+    if !rustix::process::geteuid().is_root() {
+        return println!("skipped: only root can act as another account");
+    }
+    let database = start_database();
+    let shard = Shard::new(&database, LONG).await;
+    let [active, standby] = shard.pair("").await;
+    let path = |member: &Member| member.site.path("state/status-token");
+    let token = |member| std::fs::read_to_string(path(member)).expect("a token").trim().to_owned();
+    let send = |line, headers: &str, body: &str| send_as(OTHER, &standby.address, line, headers, body);
+    let mutes = |headers: &str| send("GET /mutes", headers, "");
+    assert_contains(&mutes("").body, &["401", &format!("sudo cat {}", path(&standby).display())]);
+    assert_eq!(mutes("tidegate-client: \r\ntidegate-client: trusted\r\n").status, 401);
+    assert_eq!(
+        [&active, &standby].map(|of| mutes(&format!("authorization: Bearer {}\r\n", token(of))).status),
+        [401, 200]
+    );
+    let login = send("POST /login", "", &format!("token={}", token(&standby))).body;
+    let cookie = login.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).expect("a cookie");
+    assert_eq!(mutes(&format!("cookie: {cookie}\r\n")).status, 200);
 }

@@ -45,13 +45,14 @@ fn check_describes_a_valid_file() {
             "  integration   ops (On call): issues, notifications from error of orders to slack:C01\n",
             "  mute          all issues on node n: Sat from 22:00 to 04:00 UTC (Updates.)\n",
             &format!("  state         {}\n", site.path("state").display()),
+            "  access        full: root, the agent's user, and the token that this prints: sudo cat ",
             "  health        http://127.0.0.1:2115/health/live, http://127.0.0.1:2115/health/ready\n",
             "  notifications http://127.0.0.1:2115/v1/notifications, with the token\n",
         ],
     );
     let last = stdout.lines().last().expect("a line");
     assert!(last.starts_with("warning: integration ops accepts only events of orders, which no source"), "{stdout}");
-    assert!(!stdout.contains("s3cret") && stdout.lines().count() < 20, "{stdout}");
+    assert!(!stdout.contains("s3cret") && stdout.lines().count() <= 20, "{stdout}");
     let all = site.run(&["check", "--verbose"]).stdout;
     assert_contains(&all, &["  detector      core-load: opens above 2 per core, closes below 2 per core for 5 min\n"]);
 }

@@ -1,6 +1,7 @@
 //! The program as its users run it, with mocks of all services.
 #![cfg(target_os = "linux")]
 
+mod access;
 mod ack;
 mod alerts;
 mod all_components;

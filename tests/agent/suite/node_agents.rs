@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::ops::Range;
 
 use tidegate::base::{Clock, SystemClock};
+use tidegate::status::node_token;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::server::Server;
 
@@ -163,4 +164,35 @@ async fn commands_on_a_node_read_its_sources_and_forward_nothing() {
     }
     let is_empty = |body: &[u8]| String::from_utf8_lossy(body).contains("\"items\":[]");
     assert_eq!(central.received().iter().map(|one| is_empty(one.request.body())).collect::<Vec<_>>(), [true; 4]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_keeps_its_lines_while_its_token_is_that_of_another_cluster() {
+    let webhook = WebhookReceiver::new([SIGNING_SECRET]);
+    let mock = webhook.clone();
+    let server = Server::start(move |request| mock.answer(request)).await;
+    let has = |text: &str| webhook.messages().iter().any(|message| message.data.to_string().contains(text));
+    let (central_site, node_site) = (Site::new(&central_config(&server.url())), Site::new(""));
+    let central = central_site.start();
+    central.wait_until_started().await;
+    let configure = |name: &str, token_of: &str| {
+        let config = node_config(&central.address()).replace("t0ken", &node_token("t0ken", token_of));
+        node_site.write("tidegate.toml", config.replace("cluster = \"orders\"", &format!("cluster = \"{name}\"")));
+    };
+    configure("former", "orders");
+    let mut log = File::create(node_site.write("logs/log20260725.json", "")).expect("created");
+    write_lines(&mut log, "Information", 0..1);
+    let node = node_site.start();
+    wait_until("a refusal", || node.output().contains("valid only for cluster orders")).await;
+    let is_waiting =
+        || node_site.succeed(&["status"]).lines().any(|line| line.contains("central:") && !line.contains("waiting 0"));
+    wait_until("a waiting line", is_waiting).await;
+    assert!(!has("former") && !has("line 0"));
+
+    node.stop().await;
+    configure("orders", "orders");
+    write_lines(&mut log, "Information", 1..2);
+    let _node = node_site.start();
+    wait_until("both lines", || has("line 0") && has("line 1")).await;
+    assert!(!has("former"));
 }

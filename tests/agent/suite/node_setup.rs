@@ -203,7 +203,10 @@ async fn local_node_and_removed_one_get_no_agent() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_is_down_keeps_its_step_and_a_former_one_gets_none() {
     let central = Central::new();
-    assert_contains(&central.init(), &["The token lets a node report for every cluster"]);
+    assert_contains(&central.init(), &["They contain the token of their cluster."]);
+    let first = fs::read_dir(central.site.path("tidegate-nodes")).expect("a directory").next().expect("a node");
+    let token = fs::read_to_string(first.expect("an entry").path().join("node-token")).expect("a token");
+    assert_eq!(token, tidegate::status::node_token(central.read("node-token").trim(), "orders"));
     central.edit("nodes = [\"orders/", "nodes = [\"orders/old:2113\", \"orders/");
     central.cluster.kill(3);
     let before = central.read("tidegate.toml");

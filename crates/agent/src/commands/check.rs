@@ -42,6 +42,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let tls = certificate::read_valid(ServerKind::Status, plan)?;
     certificate::read_valid(ServerKind::NodeAgents, plan)?;
     plan.shared_state().map(shard::check).transpose()?;
+    plan.shared_state().map(shard::check_encryption).transpose().map_err(Failure::Failed)?;
     let detail = if args.verbose { summary::Detail::Severities } else { summary::Detail::Changed };
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, detail));
     if let Some(address) = plan.status() {

@@ -34,7 +34,7 @@ pub(crate) async fn run(context: &Context) -> Result<String, Failure> {
     let mut stop = Stop::listen()?;
     let mut plan = Configuration::from_flags(&RunArgs::default(), &context.registry)?.plan;
     let config = Config::parse("demo.toml", SOURCE).map_err(|error| Failure::failed(&error))?;
-    let page = Page::new(&plan, BANNER).with_catalog(config.catalog(&context.registry));
+    let page = Page::new(&plan, BANNER).for_all_accounts().with_catalog(config.catalog(&context.registry));
     let clock = DemoClock::starting_ago(Scenario::DEMO_PAST);
     let cluster = Cluster::builder().with_demo().with_clock(clock.clone()).build();
     let cluster = cluster.map_err(|error| Failure::failed(&error))?;

@@ -13,6 +13,7 @@ use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 
+use crate::own_token::OwnToken;
 use crate::report::routing::RoutingReport;
 
 /// The detectors and routes that a summary lists.
@@ -118,6 +119,7 @@ pub(crate) fn severities(all: &BTreeSet<Severity>) -> String {
 pub(crate) struct Server<'a> {
     tls: Option<&'a Tls>,
     page_access: &'static str,
+    roles: String,
     intake_access: &'static str,
 }
 
@@ -129,7 +131,7 @@ impl<'a> Server<'a> {
             (true, true) => "with the token or the read-only token",
             (true, false) => access(plan.status_token()),
         };
-        Self { tls, page_access, intake_access: access(plan.intake_token()) }
+        Self { tls, page_access, roles: roles(plan), intake_access: access(plan.intake_token()) }
     }
 
     /// Describes the addresses, and who can use the status page and post notifications.
@@ -137,10 +139,24 @@ impl<'a> Server<'a> {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://{address}");
         row(text, "status page", &format!("{url}/, {}", self.page_access));
+        row(text, "access", &self.roles);
         row(text, "health", &format!("{url}/health/live, {url}/health/ready"));
         row(text, "metrics", &format!("{url}/metrics"));
         row(text, "notifications", &format!("{url}/v1/notifications, {}", self.intake_access));
         certificate(text, self.tls);
+    }
+}
+
+/// Lists who can make changes on the status page, and who can only read it.
+fn roles(plan: &Plan) -> String {
+    let users = plan.status_users().iter().map(|(name, _)| format!("user {name}"));
+    let operators: Vec<_> = users.chain(plan.status_token().map(|_| "`token`".to_owned())).collect();
+    let readers = if plan.status_read_token().is_some() { "; read-only: `read_token`" } else { "" };
+    match OwnToken::of(plan) {
+        Some(token) => format!("full: root, the agent's user, and the token that this prints: {}", token.command()),
+        None if !operators.is_empty() => format!("full: {}{readers}", operators.join(", ")),
+        None if cfg!(target_os = "linux") => "full: root and the agent's user".to_owned(),
+        None => "full: all accounts of this machine".to_owned(),
     }
 }
 

@@ -14,12 +14,13 @@ use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::routing::Catalog;
 use tidegate::router::{Integration, RouterBuilder};
 use tidegate::sinks::console::escape;
-use tidegate::status::{Notifications, Status, StatusPage};
+use tidegate::status::{BatchError, Notifications, Status, StatusPage};
 use tokio::sync::mpsc;
 
 use crate::args::RunArgs;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::own_token::OwnToken;
 use crate::program::{self, PROGRAM};
 use crate::report::summary;
 use crate::run::heartbeat::Heartbeat;
@@ -31,7 +32,7 @@ use crate::run::session::Session;
 use crate::run::socket::{ServerKind, Sockets};
 use crate::run::stores::Stores;
 use crate::run::unusable::Unusable;
-use crate::run::{certificate, changes, flags, threads};
+use crate::run::{certificate, changes, flags, shard, threads};
 use crate::service::Starter;
 
 pub(crate) struct Configuration {
@@ -202,6 +203,10 @@ impl Configuration {
         if let Err(error) = self.check_proxy() {
             tracing::warn!(%error, "requests that need the proxy will fail");
         }
+        // An upgrade must not stop the monitoring.
+        if let Some(Err(problem)) = self.plan.shared_state().map(shard::check_encryption) {
+            tracing::warn!("{problem}");
+        }
         let mut text = format!("{PROGRAM} {} runs with {}:\n", PROGRAM.version(), escape(&self.name()));
         for source in self.plan.sources() {
             summary::source(&mut text, source);
@@ -265,12 +270,13 @@ fn with_heartbeats(notifications: Notifications, plan: &Plan) -> Notifications {
 fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications {
     let Some((agents, token)) = plan.agents_source().and_then(ConfiguredSource::agents) else { return notifications };
     let agents = agents.clone();
-    notifications.with_node_agents(token.clone(), move |body| {
+    notifications.with_node_agents_of_clusters(token.clone(), move |body, cluster| {
         let agents = agents.clone();
         async move {
-            match agents.submit(&body).await {
+            match agents.submit_for(&body, cluster.as_deref()).await {
                 Ok(()) => Ok(true),
-                Err(SubmitError::Invalid(reason)) => Err(reason),
+                Err(SubmitError::Invalid(reason)) => Err(BatchError::Invalid(reason)),
+                Err(SubmitError::OtherCluster(reason)) => Err(BatchError::OtherCluster(reason)),
                 Err(_) => Ok(false),
             }
         }
@@ -295,6 +301,8 @@ pub(crate) async fn build(
     let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
+    let (other_accounts, login) =
+        OwnToken::of(&plan).and_then(|token| Some((token.read_or_create()?, token.command()))).unzip();
     let missing_heartbeat = summary::missing_heartbeat(&plan);
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
@@ -324,6 +332,7 @@ pub(crate) async fn build(
         let page = page.with_integrations(managed.clone());
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
+        let status = status.with_other_accounts(other_accounts.unwrap_or_default());
         let status = if accepts_alerts { status.with_alerts() } else { status };
         stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers)
     };
@@ -340,6 +349,7 @@ pub(crate) async fn build(
             member: stores.member().cloned(),
             node_agents,
             missing_heartbeat,
+            login,
         })),
         Stores::Memory(..) => None,
     };

@@ -68,6 +68,8 @@ pub(crate) struct Tools {
     pub(crate) node_agents: Option<Agents>,
     /// The line for `status` if the running agent has no heartbeat.
     pub(crate) missing_heartbeat: &'static str,
+    /// The command that prints the token of the status page, if the running agent has created it.
+    pub(crate) login: Option<String>,
 }
 
 impl Tools {
@@ -85,6 +87,7 @@ impl Tools {
             member: None,
             node_agents: None,
             missing_heartbeat: "",
+            login: None,
         }
     }
 

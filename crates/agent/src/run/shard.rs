@@ -52,6 +52,19 @@ pub(crate) fn check(settings: &SharedState) -> Result<(), Failure> {
     database(settings).and(roster::peers(settings)).map(drop)
 }
 
+/// Fails if the agents would send tokens across the network unencrypted, without `allow_http`.
+pub(crate) fn check_encryption(settings: &SharedState) -> Result<(), String> {
+    let Some(authority) = settings.advertise().strip_prefix("http://") else { return Ok(()) };
+    let host = authority.rsplit_once(':').filter(|_| !authority.ends_with(']')).map_or(authority, |(host, _)| host);
+    if settings.allows_http() || tidegate::http::is_loopback(host) {
+        return Ok(());
+    }
+    Err(format!(
+        "`advertise` uses plain HTTP to {host}, which shows the tokens of the agents and their users to the network; set \
+         `tls_certificate` and `tls_key` in `[status]` and write https://, or set `allow_http = true` in `[shared_state]`"
+    ))
+}
+
 /// Runs until stopped. Returns a summary of the end.
 pub(crate) async fn run(
     configuration: Configuration,

@@ -6,15 +6,17 @@ use tidegate::config::Plan;
 use tidegate::detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate::router::RouterBuilder;
 use tidegate::router::routing::Catalog;
-use tidegate::status::{Status, StatusPage};
+use tidegate::status::{OtherAccounts, Status, StatusPage};
 
 use crate::failure::Failure;
+use crate::own_token::OwnToken;
 use crate::run::configuration::status_page;
 use crate::run::session::Session;
 
 /// The status page of a simulation.
 pub(crate) struct Page {
     settings: StatusPage,
+    other_accounts: OtherAccounts,
     /// The port of the real agent, which may start during the simulation.
     reserved: Option<u16>,
 }
@@ -22,7 +24,16 @@ pub(crate) struct Page {
 impl Page {
     /// Creates a page with the tokens of `plan`. `banner` says what is simulated.
     pub(crate) fn new(plan: &Plan, banner: &'static str) -> Self {
-        Self { settings: status_page(plan).with_banner(banner), reserved: plan.status().map(|address| address.port()) }
+        Self {
+            settings: status_page(plan).with_banner(banner),
+            other_accounts: OwnToken::of(plan).and_then(|token| token.read()).unwrap_or_default(),
+            reserved: plan.status().map(|address| address.port()),
+        }
+    }
+
+    /// Lets all accounts of the machine in, because the page has no real integrations.
+    pub(crate) fn for_all_accounts(self) -> Self {
+        Self { other_accounts: OtherAccounts::trusted(), ..self }
     }
 
     /// Shows who gets each of these alerts.
@@ -35,9 +46,10 @@ impl Page {
 pub(crate) async fn session(router: RouterBuilder, page: Option<Page>) -> Result<Session, Failure> {
     let router = router.with_agent_commands().build().map_err(|error| Failure::failed(&error))?;
     let mut server = None;
-    if let Some(Page { settings, reserved }) = page {
+    if let Some(Page { settings, other_accounts, reserved }) = page {
         let bind = async || {
-            let status = Status::new(router.handle()).with_page(settings.clone());
+            let status =
+                Status::new(router.handle()).with_page(settings.clone()).with_other_accounts(other_accounts.clone());
             status.bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).await.map_err(|error| Failure::failed(&error))
         };
         let first = bind().await?;

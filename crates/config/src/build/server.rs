@@ -26,6 +26,10 @@ struct StatusKeys {
     tls_key: Option<PathConfig>,
 }
 
+/// The keys of [`StatusKeys`].
+const STATUS_KEYS: [&str; 8] =
+    ["listen", "token", "read_token", "users", "user_header", "external_url", "tls_certificate", "tls_key"];
+
 /// The settings of `[status]`.
 #[derive(Default)]
 pub(super) struct Status {
@@ -135,6 +139,14 @@ fn users(
     let mut users: Vec<(String, Secret)> = Vec::new();
     for (name, own) in keys {
         let key = format!("users.{name}");
+        // In TOML, a line below `[status.users]` belongs to that table.
+        if STATUS_KEYS.iter().any(|known| known.eq_ignore_ascii_case(&name.replace('-', "_"))) {
+            let problem = format!(
+                "`{name}` is a key of `[status]`, but here it would be a user with full access; move it above `[status.users]`"
+            );
+            section.refuse_at(&key, problem);
+            continue;
+        }
         let own = checked(section, &key, own);
         if name.trim().is_empty() || name.chars().count() > LONGEST_AUTHOR || name.contains(char::is_control) {
             section.refuse_at(

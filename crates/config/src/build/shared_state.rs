@@ -30,6 +30,8 @@ struct SharedStateKeys {
     name: Option<String>,
     lease: Option<DurationConfig>,
     ca_file: Option<PathConfig>,
+    #[serde(default)]
+    allow_http: bool,
 }
 
 impl Builder<'_> {
@@ -69,7 +71,8 @@ impl Builder<'_> {
             section.refuse_at("token", format!("`token` is too short; use at least {MIN_TOKEN} characters, {advice}"));
         }
         let (postgres, ca_file) = (keys.postgres.into(), keys.ca_file.map(Into::into));
-        Some(SharedState { postgres, advertise: format!("{scheme}{authority}"), token, shard, name, lease, ca_file })
+        let (advertise, allow_http) = (format!("{scheme}{authority}"), keys.allow_http);
+        Some(SharedState { postgres, advertise, token, shard, name, lease, ca_file, allow_http })
     }
 
     /// Checks the settings of other sections that a shard depends on.

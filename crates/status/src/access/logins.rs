@@ -11,8 +11,9 @@ use tidegate_base::{Revealed, Secret};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
+use super::local::Client;
 use super::visitor::Visitor;
-use super::{Area, MAX_TOKEN_READS, Role, Token, authorize, check_token, is_equal, session, token_of, unauthorized};
+use super::{Area, MAX_TOKEN_READS, Role, Token, check_token, is_equal, session, token_of, unauthorized};
 use crate::StatusPage;
 use crate::response::Refusal;
 
@@ -43,7 +44,7 @@ impl Logins {
         self.token.is_set() || !self.users.is_empty()
     }
 
-    /// Checks the token or session of a request, or without tokens that it comes from this machine.
+    /// Checks the token or session of a request, or without tokens that its client is trusted.
     pub(crate) async fn visitor(&self, head: &Parts, now: DateTime<Utc>) -> Result<Visitor, Refusal> {
         let headers = &head.headers;
         let has_session = |token: &str| session::is_valid(token, now, headers);
@@ -52,22 +53,23 @@ impl Logins {
         let is_bearer = |token: &str| bearer.as_ref().is_some_and(|found| is_equal(found.as_bytes(), token.as_bytes()));
         let user = users.iter().find(|(_, token)| is_bearer(token));
         if let Some((name, _)) = user.or_else(|| users.iter().find(|(_, token)| has_session(token))) {
-            return Ok(Visitor { role: Role::Operator, name: Some(name.clone()) });
+            return Ok(Visitor { role: Role::Operator, name: Some(name.clone()), has_token: true });
         }
         let check = |token: &str| if has_session(token) { Ok(()) } else { check_token(Area::Page, token, headers) };
-        let refusal = match self.token.reveal().await? {
-            Some(token) => check(&token).map(|()| self.forwarded_user(headers)),
-            None if self.is_required() => {
-                Err(unauthorized("the bearer token is missing or wrong; use your personal token"))
+        let operator = |name, has_token| Visitor { role: Role::Operator, name, has_token };
+        let result = match self.token.reveal().await {
+            Ok(Some(token)) => check(&token).map(|()| operator(self.forwarded_user(headers), true)),
+            Ok(None) if !self.is_required() => {
+                let client = Client::of(head).await;
+                client.check().map(|()| operator(None, client == Client::LoggedIn))
             }
-            None => authorize(Area::Page, None, head).map(|()| None),
+            Err(unreadable) if self.users.is_empty() || headers.contains_key(AUTHORIZATION) => Err(unreadable),
+            // The users still get the login form after the shared token was revoked.
+            Ok(None) | Err(_) => Err(unauthorized("the bearer token is missing or wrong; use your personal token")),
         };
-        let refusal = match refusal {
-            Ok(name) => return Ok(Visitor { role: Role::Operator, name }),
-            Err(refusal) => refusal,
-        };
+        let Err(refusal) = result else { return result };
         match self.read_token.reveal().await {
-            Ok(Some(token)) if check(&token).is_ok() => Ok(Visitor { role: Role::Reader, name: None }),
+            Ok(Some(token)) if check(&token).is_ok() => Ok(Visitor { role: Role::Reader, name: None, has_token: true }),
             // Browsers still get the login form, where the other tokens work.
             Err(unreadable) if headers.contains_key(AUTHORIZATION) => Err(unreadable),
             _ => Err(refusal),
@@ -80,19 +82,21 @@ impl Logins {
         if let Some(token) = self.users().await.into_iter().map(|(_, token)| token).find(is_found) {
             return Ok(Some(token));
         }
-        match self.token.reveal().await?.filter(is_found) {
-            Some(token) => Ok(Some(token)),
-            None => Ok(self.read_token.reveal().await?.filter(is_found)),
+        // A revoked token must not lock out the holders of the other one.
+        match [self.token.reveal().await, self.read_token.reveal().await].map(|read| Ok(read?.filter(is_found))) {
+            [Ok(Some(token)), _] | [_, Ok(Some(token))] => Ok(Some(token)),
+            [Err(unreadable), _] | [_, Err(unreadable)] => Err(unreadable),
+            [Ok(None), Ok(None)] => Ok(None),
         }
     }
 
     /// Returns the tokens whose sessions a logout ends: the shared ones, and those of the users who have one.
-    pub(crate) async fn of_sessions(&self, headers: &HeaderMap, now: DateTime<Utc>) -> Result<Vec<Revealed>, Refusal> {
+    pub(crate) async fn of_sessions(&self, headers: &HeaderMap, now: DateTime<Utc>) -> Vec<Revealed> {
         let users = self.users().await.into_iter().map(|(_, token)| token);
         let mut tokens: Vec<Revealed> = users.filter(|token| session::is_valid(token, now, headers)).collect();
-        tokens.extend(self.token.reveal().await?);
+        tokens.extend(self.token.reveal().await.unwrap_or_default());
         tokens.extend(self.read_token.reveal().await.unwrap_or_default());
-        Ok(tokens)
+        tokens
     }
 
     /// Reads the tokens of the users in a blocking thread. A user whose token is invalid has no access.
@@ -136,7 +140,7 @@ impl Logins {
 
 /// Reads the token of a user. Its file can change after the configuration was checked.
 fn user_token(secret: &Secret, read_token: Option<&str>) -> Result<Revealed, String> {
-    let token = secret.reveal().map_err(|error| error.to_string())?;
+    let token = secret.reveal_current().map_err(|error| error.to_string())?;
     if token.is_empty() || read_token == Some(&*token) {
         return Err("the token is empty, or the same as `read_token`".to_owned());
     }

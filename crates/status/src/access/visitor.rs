@@ -12,6 +12,8 @@ pub(crate) struct Visitor {
     pub(crate) role: Role,
     /// The name from a personal token or from the proxy.
     pub(crate) name: Option<String>,
+    /// Whether a token or its session has given the access.
+    pub(crate) has_token: bool,
 }
 
 impl Visitor {
@@ -29,6 +31,11 @@ pub(crate) fn is_read_only() -> bool {
 /// Returns whether the request has a visitor. Public pages, such as the guide, have none.
 pub(crate) fn exists() -> bool {
     VISITOR.try_with(|_| ()).is_ok()
+}
+
+/// Returns whether the visitor has used a token, and so can log out.
+pub(crate) fn has_token() -> bool {
+    VISITOR.try_with(|visitor| visitor.has_token).unwrap_or(false)
 }
 
 /// Returns the authenticated name of the visitor.

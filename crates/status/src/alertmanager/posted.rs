@@ -97,7 +97,7 @@ pub(crate) async fn read(
         }
     };
     gate.authorize(&head).await.inspect_err(report)?;
-    let (body, permit) = gate.read_authorized(&head, body, MAX_BODY_MIB).await?;
+    let (body, permit) = gate.read(&head, body, MAX_BODY_MIB).await?;
     Ok((body, sender, permit))
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
-use axum::extract::{ConnectInfo, Request};
+use axum::extract::ConnectInfo;
 use axum::http::StatusCode;
 use axum::http::header::RETRY_AFTER;
 use axum::http::request::Parts;
@@ -13,7 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
 use super::{body, check_content_type, quoted};
-use crate::access::{self, Forwarded, Token};
+use crate::access::{self, Forwarded, Token, node_token};
 use crate::connections;
 use crate::response::Refusal;
 
@@ -52,7 +52,12 @@ impl Gate {
         access::authorize(self.token.area, token.as_deref(), head).inspect_err(|refusal| self.warn(head, refusal))
     }
 
-    fn warn(&self, head: &Parts, refusal: &Refusal) {
+    /// Returns the cluster whose token a node has sent; `None` for any other token.
+    pub(crate) async fn cluster(&self, head: &Parts) -> Result<Option<String>, Refusal> {
+        Ok(self.token.reveal().await?.and_then(|token| node_token::cluster_of(&head.headers, &token)))
+    }
+
+    pub(crate) fn warn(&self, head: &Parts, refusal: &Refusal) {
         let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
         if warned_at.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
             return;
@@ -68,20 +73,8 @@ impl Gate {
         );
     }
 
-    /// Authorizes a request and reads its JSON body. The request counts as in progress until the permit is dropped.
-    pub(crate) async fn read(&self, request: Request, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
-        let (head, body) = request.into_parts();
-        self.authorize(&head).await?;
-        self.read_authorized(&head, body, max_mib).await
-    }
-
-    /// Like [`read`](Self::read), for a request that has passed [`authorize`](Self::authorize).
-    pub(crate) async fn read_authorized(
-        &self,
-        head: &Parts,
-        body: Body,
-        max_mib: usize,
-    ) -> Result<(Vec<u8>, Permit), Refusal> {
+    /// Reads the JSON body of an authorized request. The request counts as in progress until the permit is dropped.
+    pub(crate) async fn read(&self, head: &Parts, body: Body, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
         connections::keep(head);
         check_content_type(&head.headers)?;
         self.read_body(body, max_mib).await

@@ -48,7 +48,7 @@ impl Layout {
         Self {
             title,
             banner: monitor.banner,
-            has_session: monitor.has_token(),
+            has_session: monitor.has_token() || visitor::has_token(),
             root: visit::root(),
             home: visit::link("/"),
             has_visitor: visitor::exists(),

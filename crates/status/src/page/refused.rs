@@ -45,9 +45,8 @@ struct RefusedPage {
 /// Shows the reasons of a refusal with the form, or the login form if another token can help.
 pub(super) fn show(monitor: &Monitor, draft: Draft, refusal: Refusal) -> Response {
     let can_retry = match refusal.code {
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN if monitor.has_token() => {
-            return login::before_form(monitor, draft, &refusal);
-        }
+        StatusCode::UNAUTHORIZED => return login::before_form(monitor, draft, &refusal),
+        StatusCode::FORBIDDEN if monitor.has_token() => return login::before_form(monitor, draft, &refusal),
         // The target of the form is gone, or has changed.
         StatusCode::NOT_FOUND | StatusCode::CONFLICT => false,
         _ => true,

@@ -17,7 +17,7 @@ use crate::StatusError;
 use crate::access::{Token, session};
 use crate::response::Refusal;
 
-/// The header with the [credential](Client::credential) of an agent.
+/// The header with the [`credential`] of an agent.
 pub(crate) const PEER: HeaderName = HeaderName::from_static("tidegate-peer");
 /// The time limit for the connection, including DNS and the TLS handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,10 +51,9 @@ impl Client {
         Ok(Self { token, transport })
     }
 
-    /// Returns a digest of the token. The token is also the key of stored secrets, so it is never sent.
-    pub(crate) async fn credential(&self) -> Result<String, Refusal> {
-        let token = self.token.reveal().await?;
-        Ok(session::digest(token.as_deref().unwrap_or_default(), "tidegate peer"))
+    /// Returns the credential that the requests of other agents must have.
+    pub(crate) async fn expected_credential(&self) -> Result<String, Refusal> {
+        Ok(credential(self.token.reveal().await?.as_deref()))
     }
 
     /// Sends a request with the credential of this agent, and returns once the headers of the response have arrived.
@@ -62,7 +61,8 @@ impl Client {
         let invalid = || "the address must look like https://agent1:2115".to_owned();
         let address: Uri = address.parse().map_err(|_| invalid())?;
         let authority = address.authority().ok_or_else(invalid)?;
-        let credential = self.credential().await.map_err(|refusal| refusal.reasons.concat())?;
+        let token = self.token.reveal_to_send().await.map_err(|refusal| refusal.reasons.concat())?;
+        let credential = credential(token.as_deref());
         let headers = request.headers_mut();
         headers.insert(PEER, HeaderValue::try_from(credential).map_err(|error| error.to_string())?);
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
@@ -90,6 +90,11 @@ impl Client {
             Err(reason) => Err(Failure { code: None, reason }),
         }
     }
+}
+
+/// Returns a digest of the token. The token is also the key of stored secrets, so it is never sent.
+fn credential(token: Option<&str>) -> String {
+    session::digest(token.unwrap_or_default(), "tidegate peer")
 }
 
 /// Returns the reasons in an error response, or else its status code.

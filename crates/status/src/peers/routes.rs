@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{HeaderName, StatusCode, Uri};
+use axum::http::{StatusCode, Uri};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
@@ -15,7 +15,7 @@ use tidegate_router::RefusalCause;
 use super::Peers;
 use super::client::PEER;
 use super::kept::Unsaved;
-use super::relay;
+use super::{forwarded, relay};
 use crate::access::{Forwarded, is_equal};
 use crate::alertmanager::posted::{self, Batch};
 use crate::api::respond;
@@ -31,8 +31,6 @@ pub(crate) const REFUSALS: &str = "/v1/peer/refusals";
 pub(crate) const WITH_RECEIPT: &str = "receipt";
 /// The parameter of [`ROLE`] with the name of the caller.
 pub(crate) const FROM: &str = "from";
-/// The header of a forwarded request: empty for a local client, otherwise the URL-encoded reason why it is not local.
-pub(crate) const CLIENT: HeaderName = HeaderName::from_static("tidegate-client");
 
 /// An extension of each request that another agent has sent for itself, and not for a client.
 #[derive(Clone)]
@@ -45,14 +43,13 @@ pub(crate) fn with_authentication(service: Router, peers: Peers) -> Router {
 
 async fn authenticate(State(peers): State<Peers>, mut request: Request, next: Next) -> Result<Response, Refusal> {
     let Some(found) = request.headers_mut().remove(PEER) else { return Ok(next.run(request).await) };
-    if !is_equal(found.as_bytes(), peers.client().credential().await?.as_bytes()) {
+    if !is_equal(found.as_bytes(), peers.client().expected_credential().await?.as_bytes()) {
         // The client of a standby must repeat its request, because the error is not its own.
         let reason = "the agents have different tokens; `token` of `[shared_state]` must be the same for all";
         return Err(Refusal::temporary(reason.to_owned()));
     }
-    if let Some(client) = request.headers_mut().remove(CLIENT) {
-        let not_local = form_urlencoded::parse(client.as_bytes()).next().map(|(reason, _)| reason.into_owned());
-        request.extensions_mut().insert(Forwarded { not_local });
+    if let Some(client) = forwarded::take(request.headers_mut()) {
+        request.extensions_mut().insert(Forwarded(client));
     } else {
         request.extensions_mut().insert(FromPeer);
     }

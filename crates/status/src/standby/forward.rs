@@ -14,9 +14,11 @@ use hyper::body::Incoming;
 use tokio::time::{sleep, timeout};
 
 use crate::Peers;
-use crate::access::{self, Forwarded};
+use crate::access::Forwarded;
+use crate::access::local::Client;
 use crate::connections::Stop;
-use crate::peers::routes::{CLIENT, FromPeer};
+use crate::peers::forwarded;
+use crate::peers::routes::FromPeer;
 use crate::response::Refusal;
 
 /// The time limit for a response, and for each further part of its body. The active agent allows 10 s for the body of a
@@ -44,7 +46,8 @@ pub(super) async fn forward(peers: Peers, request: Request) -> Result<Response, 
     check_first_hop(&head)?;
     let address = peers.active_address().ok_or_else(|| Refusal::temporary(format!("{NO_ACTIVE}; try again")))?;
     let stop = head.extensions.get::<Stop>().cloned();
-    let request = for_active(head, body)?;
+    let client = Client::of(&head).await;
+    let request = for_active(head, body, &client)?;
     let result = tokio::select! {
         result = peers.client().send(&address, request) => result,
         () = peers.replaced(&address) => Err(REPLACED.to_owned()),
@@ -65,18 +68,16 @@ pub(super) fn check_first_hop(head: &Parts) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn for_active(head: Parts, body: Body) -> Result<Request, Refusal> {
+fn for_active(head: Parts, body: Body, client: &Client) -> Result<Request, Refusal> {
     let invalid = || Refusal::new(StatusCode::BAD_REQUEST, "the path must begin with `/`");
     let path = head.uri.path_and_query().filter(|path| path.as_str().starts_with('/')).ok_or_else(invalid)?;
-    let not_local = access::not_local(&head).unwrap_or_default();
-    let client: String = form_urlencoded::byte_serialize(not_local.as_bytes()).collect();
     let mut request = Request::new(body);
     *request.uri_mut() = Uri::from(path.clone());
     *request.method_mut() = head.method;
     let headers = request.headers_mut();
     *headers = head.headers;
     remove_hop_headers(headers);
-    headers.insert(CLIENT, HeaderValue::try_from(client).unwrap_or(HeaderValue::from_static("unknown")));
+    forwarded::insert(headers, client);
     // A server without peers ignores the header above. It must not take the request for a local one.
     headers.append(VIA, HeaderValue::from_static("1.1 tidegate"));
     Ok(request)

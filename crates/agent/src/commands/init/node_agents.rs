@@ -70,8 +70,8 @@ pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> 
     if !created.is_empty() {
         let _ = writeln!(text, "Wrote {} next to {path}.", created.join(", "));
     }
-    let _ = writeln!(text, "Wrote one directory for each node in {DIRECTORY}. They contain the token.");
-    text.push_str("The token lets a node report for every cluster of this agent, so install it only on machines that you trust.\n");
+    let _ =
+        writeln!(text, "Wrote one directory for each node in {DIRECTORY}. They contain the token of their cluster.");
     if addition.is_some() {
         let _ = writeln!(text, "Added the source `agents` to {path}.");
     } else if !created.is_empty() {

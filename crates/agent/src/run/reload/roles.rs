@@ -7,11 +7,12 @@ use tidegate::config::Plan;
 use tidegate::router::Handle;
 use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::escape;
-use tidegate::status::{Bound, Notifications, Standby};
+use tidegate::status::{Bound, Notifications, OtherAccounts, Standby};
 use tokio::time::sleep;
 
 use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::failure::Failure;
+use crate::own_token::OwnToken;
 use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::changes;
@@ -26,6 +27,7 @@ pub(super) struct Membership {
     member: Arc<Member>,
     /// The token for posting alerts; `None` without the source `alertmanager`.
     alerts: Option<Notifications>,
+    other_accounts: OtherAccounts,
     recipients: Recipients,
 }
 
@@ -33,7 +35,13 @@ impl Membership {
     fn new(member: Arc<Member>, plan: &Plan) -> Self {
         let notifications =
             plan.intake_token().cloned().into_iter().fold(Notifications::new(), Notifications::with_token);
-        Self { member, alerts: plan.accepts_alerts().then_some(notifications), recipients: Recipients::new(plan) }
+        let other_accounts = OwnToken::of(plan).and_then(|token| token.read_or_create()).unwrap_or_default();
+        Self {
+            member,
+            alerts: plan.accepts_alerts().then_some(notifications),
+            other_accounts,
+            recipients: Recipients::new(plan),
+        }
     }
 }
 
@@ -76,7 +84,7 @@ impl Reloader {
         self.term = None;
         self.tests.unshare();
         self.integrations.unshare();
-        let (Some(Membership { member, alerts, .. }), Some((_, listener))) =
+        let (Some(Membership { member, alerts, other_accounts, .. }), Some((_, listener))) =
             (&self.membership, &self.sockets.status.listener)
         else {
             return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
@@ -84,7 +92,10 @@ impl Reloader {
         self.responder.send_replace(Responder::Standby(Arc::clone(member)));
         let server = alerts.clone().into_iter().fold(Standby::new(member.peers.clone()), Standby::with_alerts);
         let server = self.sockets.status.tls.clone().into_iter().fold(server, Standby::with_tls);
-        server.with_listener(Arc::clone(listener)).map_err(|error| Failure::failed(&error))
+        server
+            .with_other_accounts(other_accounts.clone())
+            .with_listener(Arc::clone(listener))
+            .map_err(|error| Failure::failed(&error))
     }
 
     /// Handles requests to a standby. Returns the server for a new configuration.

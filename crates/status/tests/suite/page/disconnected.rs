@@ -1,12 +1,10 @@
 //! Clients that disconnect during a request.
 
-use std::net::SocketAddr;
-
 use axum::body::Body;
-use axum::extract::ConnectInfo;
 use axum::http::Request;
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
+use tidegate_base::Secret;
 use tidegate_event::{Event, EventKind, IssueState};
 use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink::sink_fn;
@@ -31,11 +29,11 @@ async fn test_issue_is_closed_after_the_client_has_disconnected() {
     });
     let integration = Integration::new("ops", sink, Subscription::new([EventKind::Issue]));
     let router = Router::builder().with_integration(integration).build().expect("a valid router");
-    let service = Status::new(router.handle()).with_page(StatusPage::new()).into_service();
+    let service =
+        Status::new(router.handle()).with_page(StatusPage::new().with_token(Secret::literal("s3cret"))).into_service();
     tokio::spawn(router.run());
 
-    let request = Request::post("/api/v1/integrations/ops/test").header("host", "localhost");
-    let request = request.extension(ConnectInfo(SocketAddr::from(([127, 0, 0, 1], 1))));
+    let request = Request::post("/api/v1/integrations/ops/test").header("authorization", "Bearer s3cret");
     let response = TowerToHyperService::new(service).call(request.body(Body::empty()).expect("a request"));
     // The server drops the response when the client disconnects.
     let opened = tokio::select! {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use tidegate::event::Resource;
+use tidegate::status::node_token;
 
 use super::address::{Address, split};
 use super::changes::Changes;
@@ -75,7 +76,7 @@ impl Node {
         let directory = Path::new(DIRECTORY).join(&self.directory);
         changes.create_directory(&directory, owner)?;
         changes.write(&directory.join("tidegate.toml"), self.configuration(central), owner)?;
-        changes.write(&directory.join(TOKEN_FILE), shared.token.as_bytes(), owner)?;
+        changes.write(&directory.join(TOKEN_FILE), node_token(&shared.token, &self.cluster), owner)?;
         changes.write(&directory.join(CERTIFICATE_FILE), &shared.certificate, owner)?;
         changes.write(&directory.join("install.sh"), SCRIPT, owner)
     }

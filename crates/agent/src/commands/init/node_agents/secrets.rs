@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use rcgen::{CertificateParams, DnType, KeyPair};
-use ring::rand::{SystemRandom, generate};
 use tidegate::base::Revealed;
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::http::tls::plain_pem;
@@ -12,6 +11,7 @@ use super::address::Address;
 use super::changes::Changes;
 use super::owner::Owner;
 use crate::failure::Failure;
+use crate::own_token::random_token;
 use crate::run::certificate;
 use crate::run::socket::ServerKind;
 
@@ -31,7 +31,7 @@ pub(super) fn create_missing(
     let has_token =
         plan.agents_source().and_then(ConfiguredSource::agents).is_some_and(|(_, own)| own.reveal().is_ok());
     if !has_token && !token.exists() {
-        files.push((TOKEN_FILE, new_token()?));
+        files.push((TOKEN_FILE, random_token().map_err(|error| Failure::failed(&error))?));
     }
     let are_ours = plan.node_listener().is_none_or(|own| own.certificate == certificate && own.key == key);
     if are_ours && !(certificate.exists() && key.exists()) {
@@ -45,13 +45,6 @@ pub(super) fn create_missing(
         .collect()
 }
 
-fn new_token() -> Result<String, Failure> {
-    let random =
-        generate(&SystemRandom::new()).map_err(|_| Failure::Failed("the system has no random numbers".into()))?;
-    let bytes: [u8; 32] = random.expose();
-    Ok(hex::encode(bytes) + "\n")
-}
-
 /// Returns a self-signed certificate and its key. It is valid until the year 4096, because nothing would renew it.
 fn new_certificate(host: &str) -> Result<[String; 2], rcgen::Error> {
     let (key, mut params) = (KeyPair::generate()?, CertificateParams::new([host.to_owned()])?);
@@ -59,8 +52,9 @@ fn new_certificate(host: &str) -> Result<[String; 2], rcgen::Error> {
     Ok([params.self_signed(&key)?.pem(), key.serialize_pem()])
 }
 
-/// The files that each node gets a copy of.
+/// The secrets for all nodes.
 pub(super) struct Shared {
+    /// A node gets only the token of its cluster, which is derived from this one.
     pub(super) token: Revealed,
     pub(super) certificate: Vec<u8>,
 }
