@@ -136,7 +136,7 @@ extraArgs: []
 extraVolumes: []
 # Avoid subPath: Kubernetes does not update such a mount when its Secret changes.
 extraVolumeMounts: []
-# A sidecar needs a token for the page and the APIs, unless it runs as root or with the agent's user ID.
+# A sidecar needs status-token for the page and the APIs. If status.token is false, it must run as root or as the agent's user.
 extraContainers: []
 extraInitContainers: []
 podLabels: {}
