@@ -70,7 +70,17 @@ pub(crate) struct Args {
 impl Args {
     /// Parses the arguments of the process. Exits after an error, `--help` or `--version`.
     pub(crate) fn from_process() -> Self {
-        Self::from_arg_matches(&Self::definition().get_matches()).unwrap_or_else(|error| error.exit())
+        let parsed = Self::definition().try_get_matches().and_then(|matches| Self::from_arg_matches(&matches));
+        parsed.unwrap_or_else(|error| {
+            let message = error.render().to_string();
+            match crate::failure::without_typed_passwords(message.clone()) {
+                masked if masked == message => error.exit(),
+                masked => {
+                    eprint!("{masked}");
+                    std::process::exit(error.exit_code())
+                }
+            }
+        })
     }
 
     /// Returns the definition of the command line, with the name and version of the program.

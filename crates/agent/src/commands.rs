@@ -39,7 +39,7 @@ use tracing::Level;
 
 use crate::args::{Command, PrintArgs};
 use crate::context::Context;
-use crate::failure::Failure;
+use crate::failure::{Failure, without_typed_passwords};
 use crate::location::Location;
 use crate::program::{self, PROGRAM};
 use crate::run::session;
@@ -101,7 +101,9 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
     let code = result.as_ref().map_or_else(Failure::code, |_| ExitCode::SUCCESS);
     let (first, last, message) = match result {
         Ok(message) => (&errors, &screen, logging::report(Level::INFO, message)),
-        Err(failure) => (&screen, &errors, logging::report(Level::ERROR, failure.message(name))),
+        Err(failure) => {
+            (&screen, &errors, logging::report(Level::ERROR, without_typed_passwords(failure.message(name))))
+        }
     };
     if is_agent {
         // An agent must stop even if its output is blocked.

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use tidegate::base::error::describe;
-use tidegate::config::ConfigErrors;
+use tidegate::config::{ConfigErrors, without_passwords};
 use tidegate::sinks::console::escape;
 
 use crate::args::Args;
@@ -76,6 +76,16 @@ impl Failure {
             }
         }
     }
+}
+
+/// Masks the password of each command-line argument that `message` quotes, such as a connection string in place of a file.
+pub(crate) fn without_typed_passwords(message: String) -> String {
+    let arguments = std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned());
+    arguments.fold(message, |message, argument| {
+        // A message can quote only the value of `--flag=value`.
+        let value = argument.strip_prefix("--").and_then(|flag| Some(flag.split_once('=')?.1)).unwrap_or(&argument);
+        message.replace(value, &without_passwords(value))
+    })
 }
 
 /// Formats a message like clap's errors, with the usage of the subcommand.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use ring::rand::{SystemRandom, generate};
-use tidegate::base::Secret;
+use tidegate::base::{Secret, pod};
 use tidegate::config::Plan;
 use tidegate::detect::internal::shell_word;
 use tidegate::status::OtherAccounts;
@@ -17,9 +17,10 @@ pub(crate) struct OwnToken {
 
 impl OwnToken {
     /// Returns `None` if the page has a token, if there is no state directory, or if the system trusts all accounts.
+    /// A pod has none either: `kubectl port-forward` connects as root, and the image has no command that prints a file.
     pub(crate) fn of(plan: &Plan) -> Option<Self> {
         let is_needed = plan.status().is_some() && plan.status_token().is_none() && plan.status_users().is_empty();
-        let dir = plan.storage().dir().filter(|_| is_needed && cfg!(target_os = "linux"))?;
+        let dir = plan.storage().dir().filter(|_| is_needed && cfg!(target_os = "linux") && pod::own().is_none())?;
         Some(Self { dir: std::path::absolute(dir).ok()? })
     }
 
@@ -35,7 +36,7 @@ impl OwnToken {
     }
 
     /// Like [`read`](Self::read), but creates a missing token. A failure is only logged, because the agent must still start.
-    pub(crate) fn read_or_create(&self) -> Option<OtherAccounts> {
+    fn read_or_create(&self) -> Option<OtherAccounts> {
         self.read().or_else(|| {
             if let Err(error) = create(&self.dir) {
                 tracing::warn!(%error, "cannot write `{STATUS_TOKEN}`; only root and the agent's user can open the status page");
@@ -43,6 +44,17 @@ impl OwnToken {
             self.read()
         })
     }
+}
+
+/// Creates the token if it is needed. Returns the access of other accounts, and the command that prints their token.
+pub(crate) fn provide(plan: &Plan) -> (OtherAccounts, Option<String>) {
+    let provided = OwnToken::of(plan).and_then(|token| Some((token.read_or_create()?, Some(token.command()))));
+    provided.unwrap_or_default()
+}
+
+/// Returns the line of `status` with that command.
+pub(crate) fn login_line(command: Option<&str>) -> String {
+    command.map(|command| format!("To log in to the status page, print its token: {command}\n")).unwrap_or_default()
 }
 
 fn create(dir: &Path) -> std::io::Result<()> {

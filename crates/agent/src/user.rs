@@ -42,3 +42,10 @@ pub(crate) fn enter(dir: &Path) -> io::Result<PathBuf> {
     std::env::set_current_dir(entered.path())?;
     Ok(".".into())
 }
+
+/// Returns the user ID and the group ID of the person who runs this process as root with `sudo`.
+#[cfg(unix)]
+pub(crate) fn sudo_caller() -> [Option<u32>; 2] {
+    let is_root = rustix::process::geteuid().is_root();
+    ["SUDO_UID", "SUDO_GID"].map(|name| std::env::var(name).ok().filter(|_| is_root)?.parse().ok())
+}

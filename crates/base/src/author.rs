@@ -28,8 +28,7 @@ impl Author {
     /// Returns the reason for an error, with the next step.
     pub fn refusal(&self) -> &'static str {
         if matches!(self, Self::OtherAgent) {
-            return "the integrations of another agent cannot name the files or variables of this one; move the integration to the \
-                    configuration file of each agent, and delete it with the API";
+            return "the integrations of another agent cannot name the files or variables of this one";
         }
         "a file of another user cannot use root's variables, files or credentials; run the command as that user, or make root the \
          owner of the state directory and its files"

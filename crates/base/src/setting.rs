@@ -220,8 +220,12 @@ impl<'de> Deserialize<'de> for SizeConfig {
 
 impl<'de> Deserialize<'de> for PathConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        if matches!(Author::current(), Author::Stranger | Author::OtherAgent | Author::Tenant(_)) {
-            return Err(D::Error::custom("a path is not allowed; remove the key"));
+        match Author::current() {
+            Author::Tenant(_) => return Err(D::Error::custom("a path is not allowed; remove the key")),
+            author @ (Author::Stranger | Author::OtherAgent) => {
+                return Err(D::Error::custom(format_args!("a path is not allowed: {}", author.refusal())));
+            }
+            _ => {}
         }
         let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };
         deserializer.deserialize_newtype_struct(marker::PATH, visitor)

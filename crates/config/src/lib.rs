@@ -219,6 +219,8 @@ pub use error::{ConfigError, ConfigErrorKind, ConfigErrors};
 #[doc(hidden)]
 pub use forward::NodeListener;
 pub use plan::{Heartbeat, Plan, PlannedIntegration, Storage};
+#[doc(hidden)]
+pub use redact::without_passwords;
 pub use registry::{Registry, TEST_FAILED};
 pub use report::Refused;
 pub use section::Section;

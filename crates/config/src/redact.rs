@@ -16,12 +16,25 @@ pub(crate) fn holds_secret(text: &str) -> bool {
 
 /// Replaces everything in `text` that looks like a secret by `***`.
 pub(crate) fn redact(text: &str) -> String {
-    let mask = |piece: &str| address(piece).or_else(|| login(piece)).unwrap_or_else(|| words(piece));
+    mask(text, words)
+}
+
+/// Replaces the passwords in the addresses and connection strings of `text` by `***`.
+#[doc(hidden)]
+pub fn without_passwords(text: &str) -> String {
+    mask(text, str::to_owned)
+}
+
+/// Masks the addresses in `text`, and passes its other pieces through `other`.
+fn mask(text: &str, other: fn(&str) -> String) -> String {
+    let mask = |piece: &str| address(piece).or_else(|| login(piece)).unwrap_or_else(|| other(piece));
     without_password_options(text).split_inclusive(is_end).map(mask).collect()
 }
 
-/// The endings of the options that hold a password in a connection string.
-const PASSWORD_OPTIONS: [&str; 5] = ["password=", "passwd=", "pwd=", "credentials=", "secret="];
+/// The endings of the options that hold a password in a connection string. The former TCP client's option may have spaces
+/// before its `=`.
+const PASSWORD_OPTIONS: [&str; 7] =
+    ["password=", "passwd=", "pwd=", "credentials=", "secret=", "usercredentials ", "user credentials ="];
 
 /// Masks the value of such an option. A password can contain any separator, so the mask ends only at a quote or a line break.
 fn without_password_options(text: &str) -> String {
@@ -30,12 +43,29 @@ fn without_password_options(text: &str) -> String {
         let rest = lower.get(from..)?;
         PASSWORD_OPTIONS.iter().filter_map(|name| Some(from + rest.find(name)? + name.len())).min()
     };
-    while let Some(value) = next(start) {
-        let length = text.get(value..).and_then(|rest| rest.find(['"', '`', '\n'])).unwrap_or(text.len() - value);
+    while let Some(option) = next(start) {
+        let rest = text.get(option..).unwrap_or_default().trim_start_matches(['=', ' ', '\\', '"']);
+        let (value, length) = (text.len() - rest.len(), rest.find(['"', '`', '\n']).unwrap_or(rest.len()));
         masked.extend([text.get(start..value).unwrap_or_default(), if length > 0 { "***" } else { "" }]);
         start = value + length;
     }
     masked + text.get(start..).unwrap_or_default()
+}
+
+/// Masks a password that stands where the port belongs, because its `@` is missing or encoded.
+fn without_false_port(hosts: &str) -> String {
+    let is_port = |text: &str| {
+        let text = text.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+        text.bytes().all(|byte| byte.is_ascii_digit()) || text.eq_ignore_ascii_case("port")
+    };
+    let has_password =
+        |host: &str| !host.starts_with('[') && host.split_once(':').is_some_and(|(_, port)| !is_port(port));
+    match hosts.split_once(':') {
+        Some((user, _)) if hosts.split([',', ';']).any(has_password) => {
+            format!("{user}:***{}", hosts.get(hosts.trim_end_matches(is_end).len()..).unwrap_or_default())
+        }
+        _ => hosts.to_owned(),
+    }
 }
 
 /// Masks `user:password@` in an address without a scheme.
@@ -70,6 +100,7 @@ fn address(piece: &str) -> Option<String> {
     } else {
         words(path)
     };
+    let host = if user.is_empty() { without_false_port(host) } else { host.to_owned() };
     Some(format!("{scheme}://{user}{host}{path}"))
 }
 
@@ -127,6 +158,9 @@ mod tests {
                 "`GossipSeeds=a:1; DefaultUserCredentials=***` is",
             ),
             ("\"host=a PASSWORD='p w'\" or \"https://a/?pwd=p\"", "\"host=a PASSWORD=***\" or \"https://a/?pwd=***\""),
+            ("a:1; DefaultUserCredentials = ops:p", "a:1; DefaultUserCredentials = ***"),
+            ("a:1;DefaultUserCredentials=\"ops:p\";x=1", "a:1;DefaultUserCredentials=\"***\";x=1"),
+            ("`esdb://ops:pass` or http://ops:pass%40a:2113/x", "`esdb://ops:***` or http://ops:***/x"),
             ("whsec_a/b, xoxb-1 and AKIA2", "***, *** and ***"),
             ("eb243592-faa2-4ba2-a551-1afdf565c889", "***"),
         ] {
@@ -143,6 +177,7 @@ mod tests {
             "found 123456789012345678901234567890",
             "/var/lib/tidegate/state — ß",
             "anna@example.com, mailto:anna@example.com and password=\"",
+            "esdb://a:1,b:2, http://[::1]:2113: or https://HOST:PORT.",
             "TIDEGATE_SLACK_TOKEN_OF_OPS_2",
         ] {
             assert_eq!(redact(text), text);

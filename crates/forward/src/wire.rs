@@ -58,7 +58,7 @@ impl Batch {
         }
     }
 
-    /// Leaves only events of `cluster`, for which the sender has its token. The error says which other one it reports for.
+    /// Leaves only events of `cluster`, for which the sender has its token. The error names the other cluster.
     ///
     /// If the node is configured for that cluster alone, other events have waited since before a rename. Refusing them would
     /// block all later ones, so its lines get the new name.
@@ -71,9 +71,9 @@ impl Batch {
             let other = other
                 .as_ref()
                 .map_or("no cluster".to_owned(), |name| format!("cluster {}", text::line(name, MAX_NAME)));
+            let advice = if self.clusters.is_empty() { "upgrade the node agent, and run" } else { "run" };
             return Err(format!(
-                "the token is valid only for cluster {cluster}, and the node reports for {other}; correct `cluster` on the node, or \
-                 install it again with `tidegate init --node-agents`"
+                "the token is valid only for cluster {cluster}, and the node reports for {other}; {advice} `tidegate check` there"
             ));
         }
         self.items.retain_mut(|item| match &mut item.event {

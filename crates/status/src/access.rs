@@ -15,6 +15,7 @@ use tokio::task::spawn_blocking;
 
 use self::local::Client;
 use crate::intake::quoted;
+use crate::log_limit::LogLimit;
 use crate::response::Refusal;
 
 pub(crate) mod account;
@@ -100,18 +101,19 @@ pub(crate) struct Token {
     pub(crate) area: Area,
     secret: Option<Secret>,
     reads: Arc<Semaphore>,
+    errors: LogLimit,
 }
 
 impl Token {
     pub(crate) fn new(area: Area, secret: Option<Secret>) -> Self {
-        Self { area, secret, reads: Arc::new(Semaphore::new(MAX_TOKEN_READS)) }
+        Self { area, secret, reads: Arc::new(Semaphore::new(MAX_TOKEN_READS)), errors: LogLimit::default() }
     }
 
     pub(crate) fn is_set(&self) -> bool {
         self.secret.is_some()
     }
 
-    /// Reads the token that clients must have. It ends when its file is emptied or deleted.
+    /// Reads the token that clients must have. Emptying or deleting its file revokes it.
     pub(crate) async fn reveal(&self) -> Result<Option<Revealed>, Refusal> {
         self.read(Secret::reveal_current).await
     }
@@ -137,7 +139,9 @@ impl Token {
         };
         // The response must not contain the location of the token, as the client is not authorized yet.
         let name = self.area.name();
-        tracing::error!(error = &*error as &dyn Error, "cannot read the token for {name}; rejecting the request");
+        if self.errors.allows() {
+            tracing::error!(error = &*error as &dyn Error, "cannot read the token for {name}; rejecting its requests");
+        }
         let reason = format!("tidegate cannot read its token for {name}; its log shows the cause");
         Err(Refusal::temporary(reason))
     }
@@ -151,10 +155,12 @@ fn check_token(area: Area, token: &str, headers: &HeaderMap) -> Result<(), Refus
             "the bearer token is missing; send `authorization: Bearer` with the token of {section}"
         ));
     };
-    if is_equal(found.as_bytes(), token.as_bytes()) {
-        Ok(())
-    } else {
-        refuse(format!("the bearer token is wrong; it must be the token of {section}"))
+    match area {
+        _ if is_equal(found.as_bytes(), token.as_bytes()) => Ok(()),
+        Area::NodeAgents => refuse(format!(
+            "the bearer token is wrong; install the node again with `tidegate init --node-agents`, or use the token of {section}"
+        )),
+        _ => refuse(format!("the bearer token is wrong; it must be the token of {section}")),
     }
 }
 

@@ -17,6 +17,7 @@ use tokio::time::sleep;
 
 use crate::access::local::Client;
 use crate::access::{Area, Token};
+use crate::monitor::Monitor;
 use crate::response::Refusal;
 use crate::{Notifications, health};
 use acknowledged::{Acknowledged, Known, Summary};
@@ -48,12 +49,18 @@ pub(crate) struct Intake {
     notifications: Notifications,
     pub(crate) gate: Gate,
     acknowledged: Mutex<Acknowledged>,
+    /// The status page. Its users may also stop the monitoring.
+    page: Option<Arc<Monitor>>,
 }
 
 impl Intake {
     pub(crate) fn new(handle: Handle, notifications: Notifications) -> Self {
         let gate = Gate::new(Token::new(Area::Notifications, notifications.token.clone()));
-        Self { handle, notifications, gate, acknowledged: Mutex::default() }
+        Self { handle, notifications, gate, acknowledged: Mutex::default(), page: None }
+    }
+
+    pub(crate) fn with_page(self, page: Option<Arc<Monitor>>) -> Self {
+        Self { page, ..self }
     }
 
     /// Waits for a call that saves something, unless the state is down. The error is the cause, for the client.
@@ -100,7 +107,7 @@ impl Intake {
         }
     }
 
-    /// Refuses an event that stops the monitoring, unless its sender has the token or is trusted.
+    /// Refuses an event that stops the monitoring, unless its sender is trusted, or has a token that allows changes.
     async fn check_effects(&self, head: &Parts, all: &[ParsedNotification]) -> Result<(), Refusal> {
         let stops = |one: &&Notification| matches!(ControlPlaneEvent::effect_of(one), Some(Signal::Retired { .. }));
         let Some(Notification { kind, .. }) = all.iter().map(|one| &one.notification).find(stops) else {
@@ -109,9 +116,14 @@ impl Intake {
         if self.notifications.token.is_some() || Client::of(head).await.check().is_ok() {
             return Ok(());
         }
+        if let Some(page) = &self.page
+            && page.authorize(head).await.is_ok()
+        {
+            return Ok(());
+        }
         let reason = format!(
-            "`{kind}` stops the monitoring of a cluster, so only root and tidegate's own user can post it without a token; set \
-             `token` in `[intake]`, and send it as the bearer token"
+            "`{kind}` stops the monitoring of a cluster; post it as root, as the agent's user, or with a bearer token that gives \
+             full access to the status page"
         );
         tracing::warn!(reason, "a notification was refused");
         Err(Refusal::new(StatusCode::FORBIDDEN, reason))

@@ -128,6 +128,7 @@ mod error;
 mod health;
 mod intake;
 mod integration_store;
+mod log_limit;
 mod manual;
 mod metrics;
 mod monitor;
@@ -149,7 +150,10 @@ pub mod fuzzing {
 }
 
 #[doc(hidden)]
-pub use access::{local::OtherAccounts, node_token::node_token};
+pub use access::{
+    local::OtherAccounts,
+    node_token::{cluster_in_token, node_token},
+};
 pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};
 #[doc(hidden)]

@@ -25,9 +25,9 @@ pub(crate) struct NodeAgents {
 #[derive(Debug)]
 #[doc(hidden)]
 pub enum BatchError {
-    /// It will never be valid.
+    /// The body is invalid, so a retry cannot succeed.
     Invalid(String),
-    /// Its token is that of another cluster.
+    /// The token belongs to another cluster.
     OtherCluster(String),
 }
 

@@ -175,7 +175,8 @@ impl Status {
         if let Some(notifications) = self.notifications {
             let has_heartbeats = !notifications.heartbeats.is_empty();
             service = service.merge(heartbeats::service(Intake::new(self.handle.clone(), notifications.clone())));
-            service = service.route(intake::PATH, intake::route(Intake::new(self.handle.clone(), notifications)));
+            let intake = Intake::new(self.handle.clone(), notifications).with_page(monitor.clone());
+            service = service.route(intake::PATH, intake::route(intake));
             paths.push(intake::PATH);
             paths.extend(has_heartbeats.then_some(heartbeats::PATH));
         }

@@ -126,7 +126,9 @@ async fn a_standby_checks_the_account_and_its_own_token() {
     let token = |member| std::fs::read_to_string(path(member)).expect("a token").trim().to_owned();
     let send = |line, headers: &str, body: &str| send_as(OTHER, &standby.address, line, headers, body);
     let mutes = |headers: &str| send("GET /mutes", headers, "");
-    assert_contains(&mutes("").body, &["401", &format!("sudo cat {}", path(&standby).display())]);
+    let command = format!("sudo cat {}", path(&standby).display());
+    assert_contains(&mutes("").body, &["401", &command]);
+    assert_contains(&standby.site.run(&["status"]).stdout, &[&command]);
     assert_eq!(mutes("tidegate-client: \r\ntidegate-client: trusted\r\n").status, 401);
     assert_eq!(
         [&active, &standby].map(|of| mutes(&format!("authorization: Bearer {}\r\n", token(of))).status),
@@ -135,4 +137,26 @@ async fn a_standby_checks_the_account_and_its_own_token() {
     let login = send("POST /login", "", &format!("token={}", token(&standby))).body;
     let cookie = login.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).expect("a cookie");
     assert_eq!(mutes(&format!("cookie: {cookie}\r\n")).status, 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_skips_only_the_integration_that_names_a_file_and_reports_it() {
+    let database = start_database();
+    let shard = Shard::new(&database, LONG).await;
+    let (mut first, mut second) = (shard.member("a", "").await, shard.member("b", "").await);
+    let (private, url) = (first.site.write("private", "s3cret"), shard.receiver.url("named"));
+    let named = format!("[[integration]]\nname = 'named'\nsink = 'webhook'\nurl = '{url}'\n");
+    let plain = "[[integration]]\nname = 'plain'\nsink = 'console'\n";
+    first.site.write("state/integrations.toml", format!("{named}bearer_token = {{ file = {private:?} }}\n{plain}"));
+    first.start_active().await;
+    second.start_standby().await;
+    first.stop().await;
+    let issues = second.get_until("/api/v1/issues", |body| body.contains("api-integrations-failing")).await;
+    assert_contains(&issues, &["sends no alerts to named, because"]);
+    let integrations = second.request_until("GET /api/v1/integrations", "", 200).await;
+    assert!(integrations.contains("\"plain\"") && !integrations.contains("\"named\""), "{integrations}");
+
+    edit(&second, "[[integration]]", &format!("{named}[[integration]]"));
+    second.site.succeed(&["reload"]);
+    second.get_until("/api/v1/issues", |body| !body.contains("api-integrations-failing")).await;
 }

@@ -9,9 +9,9 @@ use std::path::Path;
 use rustix::process::geteuid;
 use tidegate::status::node_token;
 
-use crate::common::assert_contains;
 use crate::common::http::{Response, send_as};
 use crate::common::site::{Agent, Site};
+use crate::common::{assert_contains, run};
 
 const SERVICE: u32 = 901;
 const OTHER: u32 = 902;
@@ -21,6 +21,8 @@ const SOURCES: &str = "[[source]]\ntype = 'alertmanager'\n[[source]]\ntype = 'ag
     [[check]]\nname = 'a'\nheartbeat = '25h'\n[[integration]]\nname = 'console'\nsink = 'console'\n";
 const TOKENS: &str = "token = { file = 'shared' }\nread_token = { file = 'reader' }\nusers = { anna = { file = 'anna' } }\n\
     [intake]\ntoken = { file = 'intake' }\n";
+const PUBLIC: &str = "/health/live /health/ready /health/active /-/healthy /-/ready /metrics /guide /docs /docs/ /docs/a \
+    /style.css /script.js /logout /oauth/token";
 
 /// The access that a route requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,12 +40,8 @@ impl Need {
     /// A route that is not named here must be protected like the page.
     fn of(method: &str, path: &str) -> Self {
         match (method, path) {
-            (_, "/health/live" | "/health/ready" | "/health/active" | "/-/healthy" | "/-/ready" | "/metrics")
-            | (
-                _,
-                "/guide" | "/docs" | "/docs/" | "/docs/a" | "/style.css" | "/script.js" | "/logout" | "/oauth/token",
-            )
-            | ("GET", "/login") => Self::Nothing,
+            ("GET", "/login") => Self::Nothing,
+            _ if PUBLIC.split_whitespace().any(|public| public == path) => Self::Nothing,
             ("POST", "/api/v2/alerts" | "/v1/notifications" | "/v1/heartbeats/a" | "/v1/heartbeats/a/fail") => {
                 Self::Intake
             }
@@ -223,8 +221,8 @@ async fn another_account_logs_in_with_the_token_that_the_refusal_names() {
     for refused in [log_in(Client::OtherAccount, "wrong"), log_in(Client::Proxy, &token)] {
         assert!(matches!(refused.status, 401 | 403) && !refused.body.contains("set-cookie"), "{refused:?}");
     }
-    let login = log_in(Client::OtherAccount, &token).body;
-    let cookie = login.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).expect("a cookie");
+    let response = log_in(Client::OtherAccount, &token).body;
+    let cookie = response.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).expect("a cookie");
     let page = |client| server.send(client, "GET /mutes", &format!("cookie: {cookie}\r\n"), "").expect("sent").status;
     assert_eq!([page(Client::OtherAccount), page(Client::Proxy)], [200, 403]);
 
@@ -291,5 +289,44 @@ fn check_refuses_plain_http_of_a_shard_across_the_network() {
         let ended = site.run(&["check"]);
         let found = (ended.code == Some(0), ended.stderr.contains("set `allow_http = true` in `[shared_state]`"));
         assert_eq!(found, (is_valid, !is_valid), "{keys}: {ended:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_status_token_can_stop_the_monitoring() {
+    let server = Server::start("token = { file = 'shared' }\nread_token = { file = 'reader' }\n").await;
+    let is_refused =
+        |token| server.status(Client::OtherAccount, "POST /v1/notifications", token, STOP).map(|status| status == 403);
+    if geteuid().is_root() {
+        assert_eq!(["", "reader", "shared"].map(is_refused), [true, true, false].map(Some));
+    }
+}
+
+#[test]
+fn check_refuses_a_source_of_another_cluster_than_the_token() {
+    for (token, cluster, is_valid) in [
+        (node_token("node", "orders"), "cluster = 'orders'", true),
+        (node_token("node", "orders"), "cluster = 'billing'", false),
+        (node_token("node", "orders"), "", false),
+        ("node".to_owned(), "cluster = 'billing'", true),
+    ] {
+        let site = Site::new(&format!(
+            "[[source]]\ntype = 'host'\nnode = 'a'\n{cluster}\n\
+             [[integration]]\nname = 'central'\nsink = 'tidegate'\nurls = ['http://localhost:1']\ntoken = '{token}'\n"
+        ));
+        let ended = site.run(&["check"]);
+        let found = (ended.code == Some(0), ended.stderr.contains("set `cluster = \"orders\"` in source host"));
+        assert_eq!(found, (is_valid, !is_valid), "{cluster}: {ended:?}");
+    }
+}
+
+#[test]
+fn an_error_quotes_no_password_of_the_command_line() {
+    let address = "esdb://ops:s3cret@localhost:1";
+    for args in
+        [&[address][..], &["check", address], &["health", "--config", address], &["health", "esdb://ops:s3cret"]]
+    {
+        let ended = run(args);
+        assert!(ended.code != Some(0) && !ended.stderr.is_empty() && !ended.stderr.contains("s3cret"), "{ended:?}");
     }
 }

@@ -45,7 +45,7 @@ fn check_describes_a_valid_file() {
             "  integration   ops (On call): issues, notifications from error of orders to slack:C01\n",
             "  mute          all issues on node n: Sat from 22:00 to 04:00 UTC (Updates.)\n",
             &format!("  state         {}\n", site.path("state").display()),
-            "  access        full: root, the agent's user, and the token that this prints: sudo cat ",
+            "  access        full: root, the agent's user, and the holders of the token from `sudo cat ",
             "  health        http://127.0.0.1:2115/health/live, http://127.0.0.1:2115/health/ready\n",
             "  notifications http://127.0.0.1:2115/v1/notifications, with the token\n",
         ],

@@ -31,6 +31,12 @@ async fn records_the_nodes_of_a_configuration_and_replays_them() {
     let text = std::fs::read_to_string(file).expect("a recording");
     assert_contains(&text, &["\"error\":\"connection refused\"", "\"httpEndPointIp\":\"10.0.0.1\""]);
     assert!(!text.contains("127.0.0.1"), "{text}");
+    let mode = |path: &str| std::os::unix::fs::MetadataExt::mode(&std::fs::metadata(path).expect("a file")) & 0o777;
+    let earlier = site.write("earlier.jsonl", "x".repeat(1 << 20));
+    let earlier = earlier.to_str().expect("UTF-8");
+    site.run(&["record", earlier, "--force", "--for", "100ms"]);
+    assert_eq!([mode(file), mode(earlier)], [0o600; 2]);
+    assert!(!std::fs::read_to_string(earlier).expect("a recording").contains("xxx"));
 
     let Ended { code, stderr, .. } = site.run(&["record", file]);
     assert_eq!(code, Some(2), "{stderr}");

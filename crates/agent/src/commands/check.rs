@@ -11,10 +11,12 @@ use std::fs::File;
 use std::path::Path;
 
 use tidegate::base::text;
-use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
+use tidegate::event::Resource;
 use tidegate::router::routing::FoundNames;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::source::Inspection;
+use tidegate::status::cluster_in_token;
 use tidegate_import::lost_destinations;
 
 use self::round::Round;
@@ -43,6 +45,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     certificate::read_valid(ServerKind::NodeAgents, plan)?;
     plan.shared_state().map(shard::check).transpose()?;
     plan.shared_state().map(shard::check_encryption).transpose().map_err(Failure::Failed)?;
+    check_node_token(plan)?;
     let detail = if args.verbose { summary::Detail::Severities } else { summary::Detail::Changed };
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, detail));
     if let Some(address) = plan.status() {
@@ -116,6 +119,24 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     }
     screen.print(warnings);
     Err(Failure::Failed(format!("{} failed the check", failures.join(" and "))))
+}
+
+/// Fails if a node agent has the token of a cluster, and a source that reports for another one.
+fn check_node_token(plan: &Plan) -> Result<(), Failure> {
+    let tokens =
+        plan.integrations().iter().filter(|one| one.kind() == "tidegate").flat_map(PlannedIntegration::secrets);
+    for cluster in tokens.filter_map(|token| cluster_in_token(&token.reveal().ok()?)) {
+        // The results of a check stay on the node.
+        let is_other = |node: &Resource| node.part.is_none() && node.cluster.as_deref() != Some(&cluster);
+        if let Some(source) = plan.sources().iter().find(|source| source.resources().first().is_some_and(is_other)) {
+            let (source, cluster) = (escape(source.source().name()), escape(&cluster));
+            return Err(Failure::Failed(format!(
+                "the token is valid only for cluster {cluster}, so the central agent would refuse the data of this node; set \
+                 `cluster = \"{cluster}\"` in source {source}, or for several clusters use the central agent's own node token"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Asks the running agent about the alerts of integrations that are no longer in the file.

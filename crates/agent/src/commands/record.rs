@@ -75,20 +75,13 @@ fn source(args: &RecordArgs, context: &Context) -> Result<KurrentDb, Failure> {
     }
 }
 
-/// The mode of a recording, which has the addresses and the state of the nodes.
-#[cfg(unix)]
-const PRIVATE: u32 = 0o600;
-
+/// Opens a private file, because a recording has the addresses and the state of the nodes.
 fn create(path: &Path, force: bool) -> Result<File, Failure> {
-    let mut options = OpenOptions::new();
-    if force {
-        options.create(true).truncate(true)
-    } else {
-        options.create_new(true)
+    let opened = match create_new(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists && force => overwrite(path),
+        opened => opened,
     };
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, PRIVATE);
-    options.write(true).open(path).and_then(make_private).map_err(|error| {
+    opened.map_err(|error| {
         let path = escape(&path.display().to_string()).into_owned();
         if error.kind() == ErrorKind::AlreadyExists {
             return Failure::Usage(format!("{path} already exists; use another name, or --force to overwrite it"));
@@ -97,11 +90,31 @@ fn create(path: &Path, force: bool) -> Result<File, Failure> {
     })
 }
 
-/// Protects a file that `--force` has overwritten. A device such as `/dev/stdout` keeps its mode.
-fn make_private(file: File) -> std::io::Result<File> {
+#[cfg(unix)]
+const PRIVATE: u32 = 0o600;
+
+/// Creates a file. Under `sudo`, it belongs to the caller, who replays it.
+fn create_new(path: &Path) -> std::io::Result<File> {
+    let mut options = OpenOptions::new();
     #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, PRIVATE);
+    let file = options.write(true).create_new(true).open(path)?;
+    #[cfg(unix)]
+    {
+        // Some filesystems have no owners.
+        let [user, group] = crate::user::sudo_caller();
+        let _ = std::os::unix::fs::fchown(&file, user, group);
+    }
+    Ok(file)
+}
+
+/// Empties a file once it is private. A device such as `/dev/stdout` keeps its mode.
+fn overwrite(path: &Path) -> std::io::Result<File> {
+    let file = OpenOptions::new().write(true).open(path)?;
     if file.metadata()?.is_file() {
+        #[cfg(unix)]
         file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(PRIVATE))?;
+        file.set_len(0)?;
     }
     Ok(file)
 }

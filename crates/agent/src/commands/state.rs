@@ -84,15 +84,19 @@ async fn export(
 ) -> Result<Transfer, Failure> {
     // A wrong token must stop the export before the shard is marked. The export reports the errors of the shard itself.
     if let Ok(Some(value)) = sealed::find(&shard.reader()).await {
-        let text = sealed::open(&value, settings.token()).map_err(Failure::Failed)?;
-        integrations::check_copy(dir, &text, registry).map_err(Failure::Failed)?;
+        sealed::open(&value, settings.token()).map_err(Failure::Failed)?;
     }
     let folder = open(dir, storage).await?;
     let transfer = if is_backup { shard.backup(folder.state()).await } else { shard.export(folder.state()).await };
     let transfer = transfer.map_err(|error| Failure::failed(&error))?;
     let incomplete = |reason| Failure::Failed(format!("{reason}; the folder is incomplete, so repeat the command"));
     if let Some(text) = sealed::load(folder.state(), settings.token()).await.map_err(incomplete)? {
-        integrations::write_file(dir, &text).map_err(incomplete)?;
+        for name in integrations::export(dir, &text, registry).map_err(incomplete)? {
+            tracing::warn!(
+                name,
+                "left out an integration that names a file or a variable; add it to the configuration file"
+            );
+        }
     }
     crate::run::shard::forget_folder(dir);
     Ok(transfer)

@@ -153,7 +153,7 @@ fn roles(plan: &Plan) -> String {
     let operators: Vec<_> = users.chain(plan.status_token().map(|_| "`token`".to_owned())).collect();
     let readers = if plan.status_read_token().is_some() { "; read-only: `read_token`" } else { "" };
     match OwnToken::of(plan) {
-        Some(token) => format!("full: root, the agent's user, and the token that this prints: {}", token.command()),
+        Some(token) => format!("full: root, the agent's user, and the holders of the token from `{}`", token.command()),
         None if !operators.is_empty() => format!("full: {}{readers}", operators.join(", ")),
         None if cfg!(target_os = "linux") => "full: root and the agent's user".to_owned(),
         None => "full: all accounts of this machine".to_owned(),

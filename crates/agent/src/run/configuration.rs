@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use crate::args::RunArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::own_token::OwnToken;
+use crate::own_token;
 use crate::program::{self, PROGRAM};
 use crate::report::summary;
 use crate::run::heartbeat::Heartbeat;
@@ -301,8 +301,7 @@ pub(crate) async fn build(
     let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
-    let (other_accounts, login) =
-        OwnToken::of(&plan).and_then(|token| Some((token.read_or_create()?, token.command()))).unzip();
+    let (other_accounts, login) = own_token::provide(&plan);
     let missing_heartbeat = summary::missing_heartbeat(&plan);
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
@@ -332,7 +331,7 @@ pub(crate) async fn build(
         let page = page.with_integrations(managed.clone());
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
-        let status = status.with_other_accounts(other_accounts.unwrap_or_default());
+        let status = status.with_other_accounts(other_accounts);
         let status = if accepts_alerts { status.with_alerts() } else { status };
         stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers)
     };

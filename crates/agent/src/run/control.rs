@@ -34,7 +34,8 @@ pub(crate) type Response = Result<String, String>;
 pub(crate) enum Responder {
     Starting,
     Router(Arc<Tools>),
-    Standby(Arc<Member>),
+    /// With the command that prints its token for the status page.
+    Standby(Arc<Member>, Option<String>),
 }
 
 impl Responder {
@@ -42,7 +43,7 @@ impl Responder {
         match self {
             Self::Starting => Err("the agent is starting; try again".to_owned()),
             Self::Router(tools) => tools.answer(request).await,
-            Self::Standby(member) => shard::answer_on_standby(&member, &request),
+            Self::Standby(member, login) => shard::answer_on_standby(&member, login.as_deref(), &request),
         }
     }
 }

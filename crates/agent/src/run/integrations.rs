@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 
 use self::file::IntegrationsFile;
 use self::shard::Origin;
-pub(crate) use self::shard::check_copy;
+pub(crate) use self::shard::export;
 use crate::failure::Failure;
 use crate::run::configuration::ConfigFile;
 use crate::state_files::INTEGRATIONS as FILE;
@@ -65,12 +65,6 @@ pub(crate) fn valid_integrations(dir: &Path, registry: &Registry) -> (Vec<Planne
 /// Returns the text of the file in the state folder `dir`.
 pub(crate) fn read_file(dir: &Path) -> Result<String, String> {
     IntegrationsFile::read(dir).map(|file| file.text)
-}
-
-/// Replaces the text of the file in the state folder `dir`.
-pub(crate) fn write_file(dir: &Path, text: &str) -> Result<(), String> {
-    let written = IntegrationsFile::read(dir).unwrap_or_default().replace(dir, text);
-    written.map_err(|error| write_error(dir, &error))
 }
 
 fn write_error(dir: &Path, error: &std::io::Error) -> String {
@@ -127,14 +121,15 @@ struct Shared {
     writer: Mutex<()>,
     origin: Mutex<Origin>,
     changed: Notify,
+    reconfigured: Notify,
 }
 
 impl Integrations {
     pub(crate) fn new(dir: Option<&Path>, registry: Arc<Registry>) -> Self {
-        let (dir, changed) = (dir.map(Path::to_path_buf), Notify::new());
+        let (dir, changed, reconfigured) = (dir.map(Path::to_path_buf), Notify::new(), Notify::new());
         let (configured, created, writer) = (Mutex::default(), Mutex::default(), Mutex::default());
         let origin = Mutex::new(Origin::File);
-        Self { shared: Arc::new(Shared { dir, registry, configured, created, writer, origin, changed }) }
+        Self { shared: Arc::new(Shared { dir, registry, configured, created, writer, origin, changed, reconfigured }) }
     }
 
     pub(crate) fn registry(&self) -> &Arc<Registry> {
@@ -145,6 +140,12 @@ impl Integrations {
     pub(crate) fn configure(&self, file: &ConfigFile) {
         *lock(&self.shared.configured) = stored(&file.integrations, &file.path, true);
         *lock(&self.shared.created) = None;
+        self.shared.reconfigured.notify_one();
+    }
+
+    /// Completes after the next call of [`configure`](Self::configure).
+    pub(crate) async fn reconfigured(&self) {
+        self.shared.reconfigured.notified().await;
     }
 
     /// Completes when a client has changed an integration.

@@ -35,9 +35,7 @@ impl Node {
         }
         // Other forms of a connection string have it in an option, such as `DefaultUserCredentials`.
         if text.contains(['=', ';']) {
-            return Err(invalid(format!(
-                "a node's address has options; {expected}, or a connection string with `kurrentdb://`"
-            )));
+            return Err(invalid(format!("a node's address has options; {expected}")));
         }
         let error = |problem: &str| invalid(format!("node `{}` {problem}; {expected}", text.escape_debug()));
         let uri: Uri = text.parse().map_err(|_| error("is not a valid address"))?;

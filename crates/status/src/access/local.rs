@@ -47,7 +47,7 @@ impl OtherAccounts {
         token.reveal().await.ok().flatten()
     }
 
-    /// Makes the policy known to the routes of `service`, and handles the sessions of its token.
+    /// Adds the policy to each request of `service`, and handles the login with its token.
     pub(crate) fn protect(self, service: Router) -> Router {
         service.layer(from_fn_with_state(self, with_sessions))
     }
@@ -64,11 +64,13 @@ impl std::fmt::Debug for OtherAccounts {
 pub(crate) enum Client {
     /// Root, or the user of this process.
     Trusted,
-    /// Another account of this machine, with the token for those.
+    /// Another account of this machine that has sent the agent's own token.
     LoggedIn,
-    /// Another account without that token. It has the command that prints the token, if there is one.
+    /// Another account without that token. The value is the command that prints the token, if there is one.
     OtherAccount(Option<String>),
-    /// It has the reason why the request does not count as one from this machine.
+    /// A local client of a standby of version 0.1.7, which does not report the account.
+    Unidentified,
+    /// A client of another machine or of a proxy. The value is the evidence for that.
     Remote(String),
 }
 
@@ -94,15 +96,19 @@ impl Client {
 
     /// Refuses the clients that may not use the page and the APIs.
     pub(crate) fn check(&self) -> Result<(), Refusal> {
-        let reason = "without a token, only root and tidegate's own user have access";
+        let reason = "without a token, only root and the agent's user have access";
         match self {
             Self::Trusted | Self::LoggedIn => Ok(()),
-            Self::OtherAccount(Some(command)) => {
-                Err(unauthorized(format!("{reason}; to print the token, run this on tidegate's machine: {command}")))
-            }
+            Self::OtherAccount(Some(command)) => Err(unauthorized(format!(
+                "{reason}; to print the token, run `{command}` on the agent's machine. A reload replaces a missing token"
+            ))),
+            Self::Unidentified => Err(Refusal::new(
+                StatusCode::FORBIDDEN,
+                format!("{reason}, and this standby is too old to identify them; upgrade it, or use the active agent"),
+            )),
             Self::OtherAccount(None) => Err(Refusal::new(
                 StatusCode::FORBIDDEN,
-                format!("{reason}; set `token` in `[status]`, or call `StatusPage::with_token` in your own program"),
+                format!("{reason}; set `token` in `[status]` (in Rust: `StatusPage::with_token`)"),
             )),
             Self::Remote(reason) => Err(Area::Page.refuse_remote(reason)),
         }

@@ -85,8 +85,8 @@ impl Logins {
         // A revoked token must not lock out the holders of the other one.
         match [self.token.reveal().await, self.read_token.reveal().await].map(|read| Ok(read?.filter(is_found))) {
             [Ok(Some(token)), _] | [_, Ok(Some(token))] => Ok(Some(token)),
-            [Err(unreadable), _] | [_, Err(unreadable)] => Err(unreadable),
-            [Ok(None), Ok(None)] => Ok(None),
+            [Err(unreadable), _] | [_, Err(unreadable)] if self.users.is_empty() => Err(unreadable),
+            _ => Ok(None),
         }
     }
 

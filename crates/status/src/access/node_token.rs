@@ -11,11 +11,18 @@ pub fn node_token(token: &str, cluster: &str) -> String {
     format!("{name}.{}", session::digest(token, &format!("tidegate cluster {cluster}")))
 }
 
+/// Returns the cluster that `token` names, without checking its signature; `None` for the token of all nodes.
+#[doc(hidden)]
+pub fn cluster_in_token(token: &str) -> Option<String> {
+    let is_signature = |text: &str| text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let (name, _) = token.rsplit_once('.').filter(|(_, signature)| is_signature(signature))?;
+    Some(form_urlencoded::parse(name.as_bytes()).next()?.0.into_owned())
+}
+
 /// Returns the cluster for which a request has a valid token.
 pub(crate) fn cluster_of(headers: &HeaderMap, token: &str) -> Option<String> {
     let found = token_of(headers)?;
-    let (cluster, _) = form_urlencoded::parse(found.rsplit_once('.')?.0.as_bytes()).next()?;
-    is_equal(found.as_bytes(), node_token(token, &cluster).as_bytes()).then(|| cluster.into_owned())
+    cluster_in_token(&found).filter(|cluster| is_equal(found.as_bytes(), node_token(token, cluster).as_bytes()))
 }
 
 #[cfg(test)]

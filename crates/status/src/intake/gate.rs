@@ -1,7 +1,7 @@
 //! Authorizes the requests that post data, and limits how many are in progress.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
@@ -10,11 +10,12 @@ use axum::http::StatusCode;
 use axum::http::header::RETRY_AFTER;
 use axum::http::request::Parts;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use super::{body, check_content_type, quoted};
 use crate::access::{self, Forwarded, Token, node_token};
 use crate::connections;
+use crate::log_limit::LogLimit;
 use crate::response::Refusal;
 
 /// The maximum number of concurrent requests: with bodies of 1 MiB each, 64 MiB in memory.
@@ -23,12 +24,10 @@ const MAX_REQUESTS: usize = 64;
 const MAX_LARGE_REQUESTS: usize = 2;
 /// How long a further large request waits. Prometheus waits for 10 s.
 const LARGE_TIMEOUT: Duration = Duration::from_secs(8);
-/// The shortest time between two warnings about refused requests.
-const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
 pub(crate) struct Gate {
     token: Token,
-    warned_at: Mutex<Option<Instant>>,
+    warnings: LogLimit,
     permits: Arc<Semaphore>,
     large_permits: Arc<Semaphore>,
 }
@@ -43,7 +42,7 @@ impl Gate {
     pub(crate) fn new(token: Token) -> Self {
         let permits = Arc::new(Semaphore::new(MAX_REQUESTS));
         let large_permits = Arc::new(Semaphore::new(MAX_LARGE_REQUESTS));
-        Self { token, warned_at: Mutex::default(), permits, large_permits }
+        Self { token, warnings: LogLimit::default(), permits, large_permits }
     }
 
     /// Checks the credentials of a request. A refusal is logged, because the sender may lose alerts unnoticed.
@@ -58,11 +57,9 @@ impl Gate {
     }
 
     pub(crate) fn warn(&self, head: &Parts, refusal: &Refusal) {
-        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if warned_at.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+        if !self.warnings.allows() {
             return;
         }
-        *warned_at = Some(Instant::now());
         let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
         tracing::warn!(
             peer = peer.map(|peer| tracing::field::display(peer.ip().to_canonical())),

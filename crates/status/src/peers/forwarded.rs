@@ -11,15 +11,17 @@ use crate::access::local::Client;
 const CLIENT: HeaderName = HeaderName::from_static("tidegate-client");
 const TRUSTED: &str = "trusted";
 const LOGGED_IN: &str = "logged-in";
-/// The start of the command that prints the standby's token.
-const COMMAND: &str = "command:";
+const UNIDENTIFIED: &str = "unidentified";
+/// The prefix for another account. The command that prints the standby's token follows, if there is one.
+const OTHER: &str = "other:";
 
 /// Sets the header. Both values are URL-encoded.
 pub(crate) fn insert(headers: &mut HeaderMap, client: &Client) {
     let values = match client {
         Client::Trusted => [String::new(), TRUSTED.to_owned()],
         Client::LoggedIn => [String::new(), LOGGED_IN.to_owned()],
-        Client::OtherAccount(command) => [String::new(), command.iter().flat_map(|it| [COMMAND, it]).collect()],
+        Client::OtherAccount(command) => [String::new(), OTHER.to_owned() + command.as_deref().unwrap_or_default()],
+        Client::Unidentified => [String::new(), UNIDENTIFIED.to_owned()],
         Client::Remote(reason) => [reason.clone(), String::new()],
     };
     headers.remove(CLIENT);
@@ -39,7 +41,10 @@ pub(crate) fn take(headers: &mut HeaderMap) -> Option<Client> {
         (Some(reason), _) => Client::Remote(reason),
         (None, Some(TRUSTED)) => Client::Trusted,
         (None, Some(LOGGED_IN)) => Client::LoggedIn,
-        (None, account) => Client::OtherAccount(account.and_then(|it| it.strip_prefix(COMMAND)).map(str::to_owned)),
+        (None, account) => match account.and_then(|it| it.strip_prefix(OTHER)) {
+            Some(command) => Client::OtherAccount((!command.is_empty()).then(|| command.to_owned())),
+            None => Client::Unidentified,
+        },
     })
 }
 
@@ -62,6 +67,6 @@ mod tests {
     #[test]
     fn local_client_of_an_earlier_standby_is_not_trusted() {
         let mut headers = HeaderMap::from_iter([(CLIENT, HeaderValue::from_static(""))]);
-        assert_eq!(take(&mut headers), Some(Client::OtherAccount(None)));
+        assert_eq!(take(&mut headers), Some(Client::Unidentified));
     }
 }

@@ -75,7 +75,9 @@ pub(super) async fn run(args: &InitArgs, address: &str, registry: &Registry) -> 
     if addition.is_some() {
         let _ = writeln!(text, "Added the source `agents` to {path}.");
     } else if !created.is_empty() {
-        text.push_str("The secrets are new, so install every node again, also those of other clusters.\n");
+        text.push_str(
+            "The secrets are new, so install every node again. For another cluster, repeat this with its --cluster.\n",
+        );
     }
     if is_loopback(&address.host) && !nodes.iter().all(|node| is_loopback(node.host())) {
         let _ = writeln!(

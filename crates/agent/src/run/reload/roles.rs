@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::failure::Failure;
-use crate::own_token::OwnToken;
+use crate::own_token;
 use crate::report::routing::RoutingReport;
 use crate::report::summary;
 use crate::run::changes;
@@ -28,6 +28,7 @@ pub(super) struct Membership {
     /// The token for posting alerts; `None` without the source `alertmanager`.
     alerts: Option<Notifications>,
     other_accounts: OtherAccounts,
+    login: Option<String>,
     recipients: Recipients,
 }
 
@@ -35,11 +36,12 @@ impl Membership {
     fn new(member: Arc<Member>, plan: &Plan) -> Self {
         let notifications =
             plan.intake_token().cloned().into_iter().fold(Notifications::new(), Notifications::with_token);
-        let other_accounts = OwnToken::of(plan).and_then(|token| token.read_or_create()).unwrap_or_default();
+        let (other_accounts, login) = own_token::provide(plan);
         Self {
             member,
             alerts: plan.accepts_alerts().then_some(notifications),
             other_accounts,
+            login,
             recipients: Recipients::new(plan),
         }
     }
@@ -84,12 +86,12 @@ impl Reloader {
         self.term = None;
         self.tests.unshare();
         self.integrations.unshare();
-        let (Some(Membership { member, alerts, other_accounts, .. }), Some((_, listener))) =
+        let (Some(Membership { member, alerts, other_accounts, login, .. }), Some((_, listener))) =
             (&self.membership, &self.sockets.status.listener)
         else {
             return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
         };
-        self.responder.send_replace(Responder::Standby(Arc::clone(member)));
+        self.responder.send_replace(Responder::Standby(Arc::clone(member), login.clone()));
         let server = alerts.clone().into_iter().fold(Standby::new(member.peers.clone()), Standby::with_alerts);
         let server = self.sockets.status.tls.clone().into_iter().fold(server, Standby::with_tls);
         server
@@ -137,7 +139,9 @@ impl Reloader {
         async move {
             if let Some(member) = member {
                 // If the router has ended, its result has the error.
-                let _ = integrations.report(&handle, &member.settings).await;
+                while integrations.report(&handle, &member.settings).await.is_ok() {
+                    integrations.reconfigured().await;
+                }
             }
             pending().await
         }

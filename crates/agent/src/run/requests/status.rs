@@ -45,8 +45,6 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     }
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
-    let login =
-        tools.login.as_ref().map(|command| format!("To log in to the status page, print its token: {command}\n"));
     let version = format!("Version: {}\n", PROGRAM.version_with_commit());
     let clusters = if request.filter.is_empty() {
         clusters::overview(handle, &snapshot, request.all).await?
@@ -65,7 +63,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
         + &node_agents::describe(&nodes, now, request.all)
         + &components(&snapshot, store)
         + tools.missing_heartbeat
-        + &login.unwrap_or_default()
+        + &crate::own_token::login_line(tools.login.as_deref())
         + &version
         + &agents)
 }

@@ -62,7 +62,7 @@ fn describe(agent: &AgentStatus) -> String {
 }
 
 /// Answers a request to a standby, which has no access to the issues.
-pub(crate) fn answer_on_standby(member: &Member, request: &Request) -> Response {
+pub(crate) fn answer_on_standby(member: &Member, login: Option<&str>, request: &Request) -> Response {
     let advice = match member.active_address() {
         Some(address) => format!("{ON_ACTIVE}{}", escape(&address)),
         None if member.peers.role() == AgentRole::Standby => "no agent is active at the moment".to_owned(),
@@ -70,9 +70,11 @@ pub(crate) fn answer_on_standby(member: &Member, request: &Request) -> Response 
     };
     match request {
         Request::StatusWith(request) if request.json => Ok(format!("{}\n", json!({ "shard": agents_json(member) }))),
-        Request::Status | Request::StatusWith(_) => {
-            Ok(format!("{LISTS_NO_ISSUES}; {advice}.\n{}", describe_agents(member)))
-        }
+        Request::Status | Request::StatusWith(_) => Ok(format!(
+            "{LISTS_NO_ISSUES}; {advice}.\n{}{}",
+            crate::own_token::login_line(login),
+            describe_agents(member)
+        )),
         _ => Err(format!("{IS_STANDBY}; {advice}")),
     }
 }

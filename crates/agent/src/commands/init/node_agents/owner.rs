@@ -9,6 +9,7 @@ use nix::unistd::Group;
 use rustix::process::geteuid;
 
 use crate::service;
+use crate::user::sudo_caller;
 
 #[derive(Clone, Copy)]
 pub(super) struct Owner {
@@ -21,8 +22,8 @@ pub(super) struct Owner {
 impl Owner {
     /// Returns the user who has typed the command, and will copy the files to the nodes.
     pub(super) fn caller() -> Self {
-        let of_sudo = |name| std::env::var(name).ok().filter(|_| geteuid().is_root())?.parse().ok();
-        Self { user: of_sudo("SUDO_UID").unwrap_or(geteuid().as_raw()), group: of_sudo("SUDO_GID"), is_shared: false }
+        let [user, group] = sudo_caller();
+        Self { user: user.unwrap_or(geteuid().as_raw()), group, is_shared: false }
     }
 
     /// Returns the owner of a configuration file. The service may read its secrets if it or its directory has that group.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use rcgen::{CertificateParams, DnType, KeyPair};
-use tidegate::base::Revealed;
+use tidegate::base::{Revealed, Secret, SecretErrorKind};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::http::tls::plain_pem;
 
@@ -30,7 +30,9 @@ pub(super) fn create_missing(
     let mut files = Vec::new();
     let has_token =
         plan.agents_source().and_then(ConfiguredSource::agents).is_some_and(|(_, own)| own.reveal().is_ok());
-    if !has_token && !token.exists() {
+    let is_revoked =
+        Secret::from_file(&token).reveal_current().is_err_and(|error| error.kind() == SecretErrorKind::Empty);
+    if !has_token && (is_revoked || !token.exists()) {
         files.push((TOKEN_FILE, random_token().map_err(|error| Failure::failed(&error))?));
     }
     let are_ours = plan.node_listener().is_none_or(|own| own.certificate == certificate && own.key == key);
