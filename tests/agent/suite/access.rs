@@ -64,8 +64,9 @@ enum Client {
 }
 
 struct Server {
-    site: Site,
+    /// Dropped first, because it prints a file of the site after a failure.
     agent: Agent,
+    site: Site,
     port: u16,
 }
 
@@ -80,7 +81,7 @@ impl Server {
         let agent = site.start();
         agent.wait_until_started().await;
         let port = agent.address().parse::<SocketAddr>().expect("an address").port();
-        Self { site, agent, port }
+        Self { agent, site, port }
     }
 
     fn own_token(&self) -> String {
