@@ -192,7 +192,7 @@ impl Plan {
 
     /// Returns whether an integration forwards to a central agent, which then detects the problems of this node.
     pub fn is_node_agent(&self) -> bool {
-        self.integrations.iter().any(|one| one.kind == crate::build::FORWARDING_SINK)
+        self.integrations.iter().any(PlannedIntegration::forwards)
     }
 
     /// Returns the source `agents`.
@@ -384,6 +384,12 @@ impl PlannedIntegration {
     /// Returns the integration.
     pub fn integration(&self) -> &Integration {
         &self.integration
+    }
+
+    /// Returns whether it forwards to a central agent.
+    #[doc(hidden)]
+    pub fn forwards(&self) -> bool {
+        self.kind == crate::build::FORWARDING_SINK
     }
 
     /// Returns the type of the sink, such as `console`.

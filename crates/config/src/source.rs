@@ -292,6 +292,12 @@ impl ConfiguredSource {
         self.local.as_deref().unwrap_or(&*self.source)
     }
 
+    /// Returns the node for which a node agent forwards its data; `None` if that data stays in this agent.
+    #[doc(hidden)]
+    pub fn forwarded_node(&self) -> Option<&Resource> {
+        self.local.as_ref().and(self.resources.first())
+    }
+
     /// Returns the nodes that it [measures on their own machine](Self::with_measured).
     #[doc(hidden)]
     pub fn measured(&self) -> &[Resource] {

@@ -123,12 +123,10 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
 
 /// Fails if a node agent has the token of a cluster, and a source that reports for another one.
 fn check_node_token(plan: &Plan) -> Result<(), Failure> {
-    let tokens =
-        plan.integrations().iter().filter(|one| one.kind() == "tidegate").flat_map(PlannedIntegration::secrets);
+    let tokens = plan.integrations().iter().filter(|one| one.forwards()).flat_map(PlannedIntegration::secrets);
     for cluster in tokens.filter_map(|token| cluster_in_token(&token.reveal().ok()?)) {
-        // The results of a check stay on the node.
-        let is_other = |node: &Resource| node.part.is_none() && node.cluster.as_deref() != Some(&cluster);
-        if let Some(source) = plan.sources().iter().find(|source| source.resources().first().is_some_and(is_other)) {
+        let is_other = |node: &Resource| node.cluster.as_deref() != Some(&cluster);
+        if let Some(source) = plan.sources().iter().find(|source| source.forwarded_node().is_some_and(is_other)) {
             let (source, cluster) = (escape(source.source().name()), escape(&cluster));
             return Err(Failure::Failed(format!(
                 "the token is valid only for cluster {cluster}, so the central agent would refuse the data of this node; set \

@@ -6,8 +6,8 @@ use tidegate_base::Secret;
 use tidegate_event::{EventKind, Resource};
 use tidegate_forward::{NodeReporter, has_valid_names};
 
+use super::Builder;
 use super::server::{Status, is_same};
-use super::{Builder, FORWARDING_SINK};
 use crate::forward::AGENTS;
 use crate::registry::ALERTMANAGER;
 use crate::{ConfiguredSource, PlannedIntegration, Section, SharedState};
@@ -24,7 +24,7 @@ impl Builder<'_> {
         share_monitored(&mut sources);
         let Some(section) = self.forwarding().next() else { return sources };
         self.check_node_agent(&section, integrations);
-        let (central, others): (Vec<_>, Vec<_>) = integrations.iter().partition(|one| one.kind == FORWARDING_SINK);
+        let (central, others): (Vec<_>, Vec<_>) = integrations.iter().partition(|one| one.forwards());
         let sinks = central.iter().map(|one| Arc::clone(one.integration.sink()));
         let mut reporter = NodeReporter::new(sinks).with_local_samples(!others.is_empty());
         let mut watched = Vec::new();
