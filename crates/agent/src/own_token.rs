@@ -46,13 +46,12 @@ impl OwnToken {
     }
 }
 
-/// Creates the token if it is needed. Returns the access of other accounts, and the command that prints their token.
-pub(crate) fn provide(plan: &Plan) -> (OtherAccounts, Option<String>) {
-    let provided = OwnToken::of(plan).and_then(|token| Some((token.read_or_create()?, Some(token.command()))));
-    provided.unwrap_or_default()
+/// Creates the token if it is needed. Returns the access of other accounts.
+pub(crate) fn provide(plan: &Plan) -> OtherAccounts {
+    OwnToken::of(plan).and_then(|token| token.read_or_create()).unwrap_or_default()
 }
 
-/// Returns the line of `status` with that command.
+/// Returns the line of `status` with the command that prints the token.
 pub(crate) fn login_line(command: Option<&str>) -> String {
     command.map(|command| format!("To log in to the status page, print its token: {command}\n")).unwrap_or_default()
 }

@@ -301,7 +301,8 @@ pub(crate) async fn build(
     let page = plan.external_url().into_iter().fold(page, StatusPage::with_external_url);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
-    let (other_accounts, login) = own_token::provide(&plan);
+    let other_accounts = own_token::provide(&plan);
+    let login = other_accounts.command().map(str::to_owned);
     let missing_heartbeat = summary::missing_heartbeat(&plan);
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();

@@ -42,6 +42,12 @@ impl OtherAccounts {
         Self(Policy::Token(Arc::new(Token::new(Area::Page, Some(token))), command))
     }
 
+    /// Returns the command that prints the token, if there is a token.
+    pub fn command(&self) -> Option<&str> {
+        let Policy::Token(_, command) = &self.0 else { return None };
+        Some(command)
+    }
+
     async fn token(&self) -> Option<Revealed> {
         let Policy::Token(token, _) = &self.0 else { return None };
         token.reveal().await.ok().flatten()

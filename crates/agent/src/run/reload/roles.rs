@@ -28,7 +28,6 @@ pub(super) struct Membership {
     /// The token for posting alerts; `None` without the source `alertmanager`.
     alerts: Option<Notifications>,
     other_accounts: OtherAccounts,
-    login: Option<String>,
     recipients: Recipients,
 }
 
@@ -36,12 +35,10 @@ impl Membership {
     fn new(member: Arc<Member>, plan: &Plan) -> Self {
         let notifications =
             plan.intake_token().cloned().into_iter().fold(Notifications::new(), Notifications::with_token);
-        let (other_accounts, login) = own_token::provide(plan);
         Self {
             member,
             alerts: plan.accepts_alerts().then_some(notifications),
-            other_accounts,
-            login,
+            other_accounts: own_token::provide(plan),
             recipients: Recipients::new(plan),
         }
     }
@@ -86,12 +83,13 @@ impl Reloader {
         self.term = None;
         self.tests.unshare();
         self.integrations.unshare();
-        let (Some(Membership { member, alerts, other_accounts, login, .. }), Some((_, listener))) =
+        let (Some(Membership { member, alerts, other_accounts, .. }), Some((_, listener))) =
             (&self.membership, &self.sockets.status.listener)
         else {
             return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
         };
-        self.responder.send_replace(Responder::Standby(Arc::clone(member), login.clone()));
+        self.responder
+            .send_replace(Responder::Standby(Arc::clone(member), other_accounts.command().map(str::to_owned)));
         let server = alerts.clone().into_iter().fold(Standby::new(member.peers.clone()), Standby::with_alerts);
         let server = self.sockets.status.tls.clone().into_iter().fold(server, Standby::with_tls);
         server
