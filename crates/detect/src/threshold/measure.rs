@@ -1,6 +1,6 @@
 use std::borrow::Cow;
 
-use tidegate_event::internal::system;
+use tidegate_event::internal::{Audience, system};
 use tidegate_event::{Name, Reading, Resource, Sample};
 
 use crate::pair::{Defect, LASTING, Pair, Quotient, Term};
@@ -204,6 +204,8 @@ impl Measure {
         match &self.ratio {
             None if *sample.name == *self.name => has(sample, self.label.as_ref()).then_some(self.whole()),
             None if self.replacement.as_ref() == Some(&sample.name) => Some(Part::Replacement),
+            // The copy of a reason for sinks lacks the text.
+            None if sample.audience == Audience::Sinks => None,
             None => self.reason.as_ref().is_some_and(|(name, _)| *sample.name == **name).then_some(Part::Reason),
             Some(ratio) if *sample.name == *ratio.numerator => Some(Part::Numerator),
             Some(ratio) if *sample.name == *ratio.denominator => match &self.common {
