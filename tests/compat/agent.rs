@@ -21,6 +21,7 @@ use tempfile::TempDir;
 use tidegate_testkit::server::{self, Server};
 use tokio::time::{Instant, sleep};
 
+mod compacted_log;
 mod configurations;
 mod health;
 mod help;

@@ -46,6 +46,8 @@
 
 mod batch;
 mod bytes;
+mod cluster_index;
+mod compaction;
 mod copy;
 mod decode;
 mod directory;
@@ -63,10 +65,12 @@ mod queue;
 mod reader;
 mod recover;
 mod repair;
+mod rewrite;
 mod scan;
 mod segment;
 #[cfg(feature = "contract")]
 mod simulated;
+mod spans;
 mod state;
 mod view;
 mod walk;

@@ -86,8 +86,13 @@ impl EventBatch {
     /// Releases the events that were split off, if they take more memory than its own.
     pub fn detach(&mut self) {
         if 2 * self.bytes() < size_of_entries(&self.entries) {
-            *self = Self { entries: self.entries().into(), range: 0..self.len() };
+            *self = self.copied();
         }
+    }
+
+    /// Returns the same events without those that were split off.
+    pub(crate) fn copied(&self) -> Self {
+        Self { entries: self.entries().into(), range: 0..self.len() }
     }
 
     /// Returns the parts with selected events, each with the index of its first event.

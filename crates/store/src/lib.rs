@@ -52,10 +52,12 @@ pub mod disk;
 
 mod error;
 mod event_batch;
+mod eviction;
 mod log;
 mod marks;
 mod memory_log;
 mod memory_state;
+mod readers;
 mod recent;
 mod state;
 
@@ -63,7 +65,11 @@ mod state;
 pub use disk::{DirLock, DiskLog, DiskLogOptions, DiskState};
 pub use error::{StoreError, StoreErrorKind};
 pub use event_batch::{BatchChunk, EventBatch};
+#[doc(hidden)]
+pub use eviction::Loss;
 pub use log::{Append, Chunk, EventLog, Mark, Position};
 pub use memory_log::MemoryLog;
 pub use memory_state::MemoryState;
+#[doc(hidden)]
+pub use readers::{BulkKind, LogReader, Selection};
 pub use state::{Change, Space, StateStore};

@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Cursor, Event, Name};
 
-use crate::{BatchChunk, EventBatch, StoreError};
+use crate::{BatchChunk, EventBatch, LogReader, Loss, Selection, StoreError};
 
 /// A position in an [`EventLog`].
 ///
@@ -173,6 +173,28 @@ pub trait EventLog: Send + Sync {
     fn size_bytes(&self) -> Option<u64> {
         None
     }
+
+    /// Like [`read_batches`](Self::read_batches), but may skip events outside the selection.
+    #[doc(hidden)]
+    async fn read_selected(
+        &self,
+        from: Position,
+        max_bytes: usize,
+        _: Arc<Selection>,
+    ) -> Result<BatchChunk, StoreError> {
+        self.read_batches(from, max_bytes).await
+    }
+
+    /// Sets all readers. At its size limit, the log may then remove the events that none of them waits for, instead of the
+    /// oldest ones. Reads skip removed events, and only [`losses`](Self::losses) reports the waiting ones among them.
+    #[doc(hidden)]
+    fn set_readers(&self, _: Vec<LogReader>) {}
+
+    /// Returns the losses of a reader. They are known before a read skips their events.
+    #[doc(hidden)]
+    fn losses(&self, _reader: &str) -> Vec<Loss> {
+        Vec::new()
+    }
 }
 
 macro_rules! forward {
@@ -214,6 +236,23 @@ macro_rules! forward {
 
             fn size_bytes(&self) -> Option<u64> {
                 (**self).size_bytes()
+            }
+
+            async fn read_selected(
+                &self,
+                from: Position,
+                max_bytes: usize,
+                selection: Arc<Selection>,
+            ) -> Result<BatchChunk, StoreError> {
+                (**self).read_selected(from, max_bytes, selection).await
+            }
+
+            fn set_readers(&self, readers: Vec<LogReader>) {
+                (**self).set_readers(readers);
+            }
+
+            fn losses(&self, reader: &str) -> Vec<Loss> {
+                (**self).losses(reader)
             }
         }
     )+};

@@ -18,6 +18,11 @@ impl Marks {
         }
     }
 
+    #[cfg(feature = "disk")]
+    pub(crate) fn get(&self, name: &str) -> Option<&Mark> {
+        self.0.get(name)
+    }
+
     pub(crate) fn to_vec(&self) -> Vec<Mark> {
         self.0.values().cloned().collect()
     }

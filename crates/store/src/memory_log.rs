@@ -4,9 +4,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use async_trait::async_trait;
 use tokio::sync::Notify;
 
+use crate::eviction::{Eviction, Losses, Pass, Waiting};
 use crate::marks::Marks;
 use crate::recent::RecentEvents;
-use crate::{Append, BatchChunk, Chunk, EventBatch, EventLog, Mark, Position, StoreError, StoreErrorKind};
+use crate::{
+    Append, BatchChunk, Chunk, EventBatch, EventLog, LogReader, Loss, Mark, Position, StoreError, StoreErrorKind,
+};
 
 /// An [`EventLog`] in memory.
 ///
@@ -24,6 +27,41 @@ pub struct MemoryLog {
 struct Contents {
     events: RecentEvents,
     marks: Marks,
+    /// The size above which events are dropped.
+    max_bytes: usize,
+    /// The events before this number count as lost to a reader.
+    oldest: u64,
+    readers: Option<Vec<LogReader>>,
+    losses: Losses,
+}
+
+impl Contents {
+    /// Appends events. Returns the batches that have lost events.
+    fn push(&mut self, batches: Vec<EventBatch>) -> Vec<EventBatch> {
+        let mut dropped = self.events.push(batches);
+        if self.readers.is_none() {
+            self.oldest = self.events.first();
+        } else if self.events.bytes() > self.max_bytes {
+            // Each pass visits all events, so it makes room for many appends.
+            let target = self.max_bytes - self.max_bytes / 16;
+            let mut waiting = self.remove(None, &mut dropped);
+            while let excess @ 1.. = self.events.bytes().saturating_sub(target)
+                && let Some(eviction) = waiting.eviction(excess as u64, self.max_bytes as u64)
+            {
+                waiting = self.remove(Some(eviction), &mut dropped);
+            }
+        }
+        dropped
+    }
+
+    /// Removes the events that no reader waits for, and those of an eviction. Returns the size of the others.
+    fn remove(&mut self, eviction: Option<Eviction>, dropped: &mut Vec<EventBatch>) -> Waiting {
+        let readers = self.readers.as_deref().unwrap_or_default();
+        let mut pass = Pass::new(readers, self.events.next(), eviction, &self.losses);
+        dropped.extend(self.events.retain(|number, event| pass.keeps(number, event, event.size_bytes() as u64)));
+        self.losses = pass.losses;
+        pass.kept
+    }
 }
 
 impl MemoryLog {
@@ -43,7 +81,8 @@ impl MemoryLog {
     /// Beyond the limit it drops the oldest events, even those of the same append, and reports them as
     /// [lost](Chunk::lost) to readers that had not read them.
     pub fn bounded(max_bytes: usize) -> Self {
-        let contents = Contents { events: RecentEvents::new(1, max_bytes), marks: Marks::default() };
+        let (events, marks) = (RecentEvents::new(1, max_bytes), Marks::default());
+        let contents = Contents { events, marks, max_bytes, oldest: 1, readers: None, losses: Losses::default() };
         Self { contents: Mutex::new(contents), appended: Notify::new(), max_unreleased: usize::MAX }
     }
 
@@ -108,7 +147,7 @@ impl EventLog for MemoryLog {
                 return Err(StoreError::new(StoreErrorKind::Full, context));
             }
             contents.marks.merge(marks);
-            let dropped = contents.events.push(batches);
+            let dropped = contents.push(batches);
             (contents.events.end(), dropped)
         };
         if has_events {
@@ -123,8 +162,8 @@ impl EventLog for MemoryLog {
             // Created before the log is read, so that an append in between is not missed.
             let appended = self.appended.notified();
             let chunk = {
-                let Contents { events, .. } = &*self.lock();
-                events.read(from, events.first(), max_bytes)
+                let Contents { events, oldest, .. } = &*self.lock();
+                events.read(from, *oldest, max_bytes)
             };
             match chunk {
                 Some(chunk) => return Ok(chunk),
@@ -134,7 +173,11 @@ impl EventLog for MemoryLog {
     }
 
     async fn release(&self, before: Position) -> Result<(), StoreError> {
-        let released = self.lock().events.release(before.number());
+        let released = {
+            let mut contents = self.lock();
+            contents.oldest = contents.oldest.max(before.number().min(contents.events.next()));
+            contents.events.release(before.number())
+        };
         drop(released);
         Ok(())
     }
@@ -144,15 +187,25 @@ impl EventLog for MemoryLog {
     }
 
     fn oldest(&self) -> Option<Position> {
-        Some(Position::new(self.lock().events.first()))
+        Some(Position::new(self.lock().oldest))
     }
 
     fn is_filling(&self) -> bool {
-        let events = &self.lock().events;
-        events.bytes() > events.max_bytes.min(self.max_unreleased) / 8
+        let contents = self.lock();
+        contents.events.bytes() > contents.max_bytes.min(self.max_unreleased) / 8
     }
 
     fn size_bytes(&self) -> Option<u64> {
         Some(self.bytes() as u64)
+    }
+
+    fn set_readers(&self, readers: Vec<LogReader>) {
+        let mut contents = self.lock();
+        contents.events.max_bytes = usize::MAX;
+        contents.readers = Some(readers);
+    }
+
+    fn losses(&self, reader: &str) -> Vec<Loss> {
+        self.lock().losses.of(reader)
     }
 }

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use tidegate_event::Event;
+
 use crate::{BatchChunk, EventBatch, Position};
 
 /// Number of entries below which the queue keeps its capacity.
@@ -40,7 +42,7 @@ impl RecentEvents {
     }
 
     pub(crate) fn len(&self) -> usize {
-        distance(self.first(), self.next)
+        self.batches.iter().map(|(_, batch)| batch.len()).sum()
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -84,6 +86,29 @@ impl RecentEvents {
         removed
     }
 
+    /// Keeps only the events that `keeps` accepts by their number. Returns the batches that it has changed.
+    pub(crate) fn retain(&mut self, mut keeps: impl FnMut(u64, &Event) -> bool) -> Vec<EventBatch> {
+        let mut changed = Vec::new();
+        for (mut first, mut batch) in std::mem::take(&mut self.batches) {
+            let kept: Vec<bool> = batch.iter().zip(first..).map(|(event, number)| keeps(number, event)).collect();
+            if !kept.contains(&false) {
+                self.batches.push_back((first, batch));
+                continue;
+            }
+            for alike in kept.chunk_by(PartialEq::eq) {
+                let part = batch.take_front(alike.len());
+                if alike[0] {
+                    self.batches.push_back((first, part.copied()));
+                } else {
+                    self.bytes -= part.bytes();
+                }
+                first += alike.len() as u64;
+            }
+            changed.push(batch);
+        }
+        changed
+    }
+
     /// Reads from `from`, or from number `oldest` if the log starts later. `None` at the end of the log.
     pub(crate) fn read(&self, from: Position, oldest: u64, max_bytes: usize) -> Option<BatchChunk> {
         let from = from.number().max(1);
@@ -102,14 +127,15 @@ impl RecentEvents {
             if count > 0 {
                 let fitting = batch.take_front(count);
                 room = room.saturating_sub(fitting.bytes());
-                chunk.batches.push((chunk.next, fitting));
-                chunk.next = chunk.next.after(count);
+                let position = Position::new(first.max(start));
+                chunk.batches.push((position, fitting));
+                chunk.next = position.after(count);
             }
             if !batch.is_empty() {
-                break;
+                return Some(chunk);
             }
         }
-        Some(chunk)
+        Some(BatchChunk { next: Position::new(self.next.max(start)), ..chunk })
     }
 }
 

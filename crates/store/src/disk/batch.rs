@@ -2,23 +2,22 @@
 
 use crc32c::crc32c;
 use tidegate_event::internal::EncodedLabels;
-use tidegate_event::{Cursor, Event, Name};
+use tidegate_event::{Cursor, Name};
 
 use super::bytes::{Input, put_text, put_varint};
-use super::decode::{Names, decode};
 use super::encode::encode;
 use super::frame::{ALIGNMENT, FrameHeader, FrameKind, HEADER, Location};
 use super::view::FrameStart;
 use crate::{EventBatch, Mark, StoreError, StoreErrorKind};
 
 /// A frame ends after this many bytes. Readers load whole frames, so this and the largest event limit their memory.
-const FRAME_BYTES: usize = 64 * 1024;
+pub(super) const FRAME_BYTES: usize = 64 * 1024;
 /// The maximum size of an append: offsets within a write have 32 bits.
 const MAX_BYTES: usize = 1 << 30;
 /// The size of a typical event, to reserve memory.
 const TYPICAL_EVENT: usize = 160;
 /// The size of the length before each event.
-const LENGTH: usize = 4;
+pub(super) const LENGTH: usize = 4;
 
 /// An encoded append.
 #[derive(Debug)]
@@ -103,14 +102,14 @@ impl Batch {
     }
 }
 
-fn begin_frame(bytes: &mut Vec<u8>, marks: &[Mark]) -> usize {
+pub(super) fn begin_frame(bytes: &mut Vec<u8>, marks: &[Mark]) -> usize {
     let start = bytes.len();
     bytes.resize(start + HEADER, 0);
     encode_marks(bytes, marks);
     start
 }
 
-fn end_frame(bytes: &mut Vec<u8>, start: usize, count: u16) -> Result<(usize, FrameHeader), StoreError> {
+pub(super) fn end_frame(bytes: &mut Vec<u8>, start: usize, count: u16) -> Result<(usize, FrameHeader), StoreError> {
     bytes.resize(bytes.len().next_multiple_of(ALIGNMENT), 0);
     let contents = &bytes[start + HEADER..];
     let length = u32::try_from(contents.len()).map_err(|_| too_large(contents.len()))?;
@@ -147,24 +146,19 @@ pub(super) fn marks_of(contents: &[u8]) -> Option<Vec<Mark>> {
     decode_marks(&mut Input::new(contents))
 }
 
-/// Decodes the events in the contents of a frame, after the first `skip`, one at a time. `None` stands for an invalid
-/// event.
-pub(super) fn events_of<'a>(
-    header: &FrameHeader,
-    contents: &'a [u8],
-    skip: u64,
-    names: &'a mut Names,
-) -> Option<impl Iterator<Item = Option<Event>> + use<'a>> {
+/// Returns the offset of the first event in the contents of a frame, and its `count` events. `None` stands for invalid data.
+pub(super) fn encoded_events(contents: &[u8], count: u16) -> Option<(usize, impl Iterator<Item = Option<&[u8]>>)> {
     let mut input = Input::new(contents);
-    decode_marks(&mut input)?;
-    for _ in 0..skip {
-        next_event(&mut input)?;
+    // The marks, which are skipped.
+    for _ in 0..input.varint()? {
+        input.bytes()?;
+        input.varint()?;
+        input.bytes()?;
     }
-    let left = u64::from(header.count).saturating_sub(skip);
-    Some((0..left).map(move |_| decode(next_event(&mut input)?, names)))
+    Some((contents.len() - input.len(), (0..count).map(move |_| next_event(&mut input))))
 }
 
-fn next_event<'a>(input: &mut Input<'a>) -> Option<&'a [u8]> {
+pub(super) fn next_event<'a>(input: &mut Input<'a>) -> Option<&'a [u8]> {
     let length = u32::from_le_bytes(input.array()?);
     input.take(usize::try_from(length).ok()?)
 }
@@ -176,6 +170,7 @@ mod tests {
     use chrono::DateTime;
     use tidegate_event::{Labels, Resource, Sample};
 
+    use super::super::decode::{Names, decode};
     use super::*;
 
     #[test]
@@ -192,7 +187,8 @@ mod tests {
         let mut decoded = Vec::new();
         for (start, header) in &batch.frames {
             let contents = &batch.bytes[start + HEADER..];
-            decoded.extend(events_of(header, contents, 0, &mut Names::default()).unwrap().flatten().map(Arc::new));
+            let (_, events) = encoded_events(contents, header.count).unwrap();
+            decoded.extend(events.flatten().filter_map(|event| decode(event, &mut Names::default())).map(Arc::new));
         }
         assert_eq!(decoded, expected);
     }

@@ -59,8 +59,18 @@ impl<'a> Input<'a> {
     }
 
     pub(super) fn text(&mut self) -> Option<&'a str> {
+        std::str::from_utf8(self.bytes()?).ok()
+    }
+
+    /// Reads a text without checking it.
+    pub(super) fn bytes(&mut self) -> Option<&'a [u8]> {
         let length = usize::try_from(self.varint()?).ok()?;
-        std::str::from_utf8(self.take(length)?).ok()
+        self.take(length)
+    }
+
+    /// Returns the number of unread bytes.
+    pub(super) fn len(&self) -> usize {
+        self.rest.len()
     }
 }
 

@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::bytes::Input;
 use super::encode::{ISSUE, JSON, LOG, METRIC, NOTIFICATION};
+use crate::BulkKind;
 
 /// A cache of recently decoded names. Consecutive events mostly use the same names and can share them.
 #[derive(Debug, Default)]
@@ -48,6 +49,17 @@ pub(super) fn decode(bytes: &[u8], names: &mut Names) -> Option<Event> {
         METRIC => reader.sample(),
         _ => None,
     }
+}
+
+/// Returns the kind and the cluster of a log line or sample without decoding it; `None` for any other form.
+pub(super) fn peek(bytes: &[u8]) -> Option<(BulkKind, Option<&[u8]>)> {
+    let mut input = Input::new(bytes);
+    let kind = match input.byte()? {
+        LOG => BulkKind::Lines,
+        METRIC => input.bytes().and(Some(BulkKind::Samples))?,
+        _ => return None,
+    };
+    Some((kind, if input.byte()? & 1 == 0 { None } else { Some(input.bytes()?) }))
 }
 
 struct Reader<'a, 'b> {

@@ -19,10 +19,12 @@ pub(super) enum FrameKind {
     Gap,
     /// Written when the log is closed: everything before is durable.
     Closed,
+    /// A compaction has removed the events before its number.
+    Removed,
 }
 
 impl FrameKind {
-    const ALL: [Self; 4] = [Self::Records, Self::CarriedMarks, Self::Gap, Self::Closed];
+    const ALL: [Self; 5] = [Self::Records, Self::CarriedMarks, Self::Gap, Self::Closed, Self::Removed];
 
     fn byte(self) -> u8 {
         match self {
@@ -30,6 +32,7 @@ impl FrameKind {
             Self::CarriedMarks => 2,
             Self::Gap => 3,
             Self::Closed => 4,
+            Self::Removed => 5,
         }
     }
 }

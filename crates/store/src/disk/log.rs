@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use tokio::sync::oneshot;
 
 use super::batch::Batch;
+use super::compaction::LOSSES_MARK;
 use super::error::io_error;
 use super::options::{DiskLogOptions, SizeLimit};
 use super::overlay::Overlay;
@@ -16,7 +17,10 @@ use super::recover::{Opened, Recovered, recover};
 use super::view::Lookup;
 use super::writer::Writer;
 use super::{Directory, Files, Folder};
-use crate::{Append, BatchChunk, Chunk, EventBatch, EventLog, Mark, Position, StoreError, StoreErrorKind};
+use crate::{
+    Append, BatchChunk, Chunk, EventBatch, EventLog, LogReader, Loss, Mark, Position, Selection, StoreError,
+    StoreErrorKind,
+};
 
 /// An [`EventLog`] in a folder. The [module](crate::disk) describes how it works.
 ///
@@ -110,6 +114,40 @@ impl DiskLog {
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
+
+    async fn read_events(
+        &self,
+        from: Position,
+        max_bytes: usize,
+        selection: Option<Arc<Selection>>,
+    ) -> Result<BatchChunk, StoreError> {
+        loop {
+            // Created before the log is read, so that an append in between is not missed.
+            let appended = self.shared.appended.notified();
+            let on_disk = {
+                let mut state = self.shared.lock();
+                match state.view.read(from, max_bytes) {
+                    Lookup::Chunk(chunk) => return Ok(chunk),
+                    Lookup::End if state.stopped => return Err(stopped()),
+                    Lookup::End => None,
+                    Lookup::OnDisk { number, lost } => {
+                        let (reply, response) = oneshot::channel();
+                        state.request_read(ReadRequest { number, max_bytes, selection: selection.clone(), reply })?;
+                        Some((response, lost))
+                    }
+                }
+            };
+            let Some((response, lost)) = on_disk else {
+                appended.await;
+                continue;
+            };
+            self.shared.read_requested.notify_one();
+            // `None` if the events have been removed in the meantime.
+            if let Some(chunk) = response.await.map_err(|_| stopped())?? {
+                return Ok(BatchChunk { lost: lost + chunk.lost, ..chunk });
+            }
+        }
+    }
 }
 
 #[async_trait]
@@ -150,32 +188,24 @@ impl EventLog for DiskLog {
     }
 
     async fn read_batches(&self, from: Position, max_bytes: usize) -> Result<BatchChunk, StoreError> {
-        loop {
-            // Created before the log is read, so that an append in between is not missed.
-            let appended = self.shared.appended.notified();
-            let on_disk = {
-                let mut state = self.shared.lock();
-                match state.view.read(from, max_bytes) {
-                    Lookup::Chunk(chunk) => return Ok(chunk),
-                    Lookup::End if state.stopped => return Err(stopped()),
-                    Lookup::End => None,
-                    Lookup::OnDisk { number, lost } => {
-                        let (reply, response) = oneshot::channel();
-                        state.request_read(ReadRequest { number, max_bytes, reply })?;
-                        Some((response, lost))
-                    }
-                }
-            };
-            let Some((response, lost)) = on_disk else {
-                appended.await;
-                continue;
-            };
-            self.shared.read_requested.notify_one();
-            // `None` if the events have been removed in the meantime.
-            if let Some(chunk) = response.await.map_err(|_| stopped())?? {
-                return Ok(BatchChunk { lost: lost + chunk.lost, ..chunk });
-            }
-        }
+        self.read_events(from, max_bytes, None).await
+    }
+
+    async fn read_selected(
+        &self,
+        from: Position,
+        max_bytes: usize,
+        selection: Arc<Selection>,
+    ) -> Result<BatchChunk, StoreError> {
+        self.read_events(from, max_bytes, Some(selection)).await
+    }
+
+    fn set_readers(&self, readers: Vec<LogReader>) {
+        self.shared.lock().readers = Some(readers.into());
+    }
+
+    fn losses(&self, reader: &str) -> Vec<Loss> {
+        self.shared.lock().losses.of(reader)
     }
 
     async fn release(&self, before: Position) -> Result<(), StoreError> {
@@ -194,7 +224,9 @@ impl EventLog for DiskLog {
     }
 
     async fn marks(&self) -> Result<Vec<Mark>, StoreError> {
-        Ok(self.shared.lock().view.marks.to_vec())
+        let mut marks = self.shared.lock().view.marks.to_vec();
+        marks.retain(|mark| *mark.name != *LOSSES_MARK);
+        Ok(marks)
     }
 
     fn size_bytes(&self) -> Option<u64> {

@@ -43,7 +43,8 @@ impl DiskLogOptions {
     }
 
     /// Options of a bulk log of about `max_bytes` on disk. Beyond the limit it drops its oldest segments and reports
-    /// their events as [lost](crate::Chunk::lost) to readers that had not read them.
+    /// their events as [lost](crate::Chunk::lost) to readers that had not read them. In a router, it first removes
+    /// the events that are delivered, and then waiting samples.
     pub fn bounded(max_bytes: u64) -> Self {
         Self { limit: SizeLimit::DropOldest(max_bytes), ..Self::new() }
     }
@@ -70,6 +71,11 @@ impl DiskLogOptions {
     pub fn with_least_end(mut self, end: Position) -> Self {
         self.least_end = end;
         self
+    }
+
+    /// Returns the size above which events are dropped.
+    pub(super) fn drop_limit(&self) -> u64 {
+        if let SizeLimit::DropOldest(bytes) = self.limit { bytes } else { u64::MAX }
     }
 
     pub(super) fn segment_bytes(&self) -> u64 {

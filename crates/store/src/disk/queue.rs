@@ -7,8 +7,10 @@ use tokio::sync::{Notify, oneshot};
 
 use super::File;
 use super::batch::Batch;
+use super::compaction::LOSSES_MARK;
 use super::view::View;
-use crate::{BatchChunk, EventBatch, Position, StoreError, StoreErrorKind};
+use crate::eviction::Losses;
+use crate::{BatchChunk, EventBatch, LogReader, Position, Selection, StoreError, StoreErrorKind};
 
 /// Cancelled requests are removed when a queue has reached this length or this size.
 const PRUNE_REQUESTS: usize = 1024;
@@ -62,12 +64,18 @@ impl Request {
 pub(super) struct ReadRequest {
     pub(super) number: u64,
     pub(super) max_bytes: usize,
+    pub(super) selection: Option<Arc<Selection>>,
     pub(super) reply: oneshot::Sender<Result<Option<BatchChunk>, StoreError>>,
 }
 
 #[derive(Debug)]
 pub(super) struct State {
     pub(super) view: View,
+    /// `None` until they are set. The log then drops its oldest segments.
+    pub(super) readers: Option<Arc<[LogReader]>>,
+    pub(super) losses: Arc<Losses>,
+    /// A compacted segment is getting its name, so that a file which is opened now may not match the view.
+    pub(super) is_renaming: bool,
     pub(super) reads: VecDeque<ReadRequest>,
     queue: VecDeque<Request>,
     queued_bytes: u64,
@@ -97,9 +105,14 @@ pub(super) struct Shared {
 
 impl Shared {
     pub(super) fn new(view: View) -> Self {
+        let losses =
+            view.marks.get(LOSSES_MARK).and_then(|mark| serde_json::from_slice(mark.cursor.as_str().as_bytes()).ok());
         Self {
             state: Mutex::new(State {
                 view,
+                readers: None,
+                losses: Arc::new(losses.unwrap_or_default()),
+                is_renaming: false,
                 reads: VecDeque::new(),
                 queue: VecDeque::new(),
                 queued_bytes: 0,
@@ -180,12 +193,9 @@ impl State {
         self.open.iter().find(|(open, _)| *open == number).map(|(_, file)| Arc::clone(file))
     }
 
-    /// Keeps a segment open unless it has been removed.
     pub(super) fn keep_open(&mut self, number: u64, file: &Arc<dyn File>) {
-        if self.view.segment_mut(number).is_some() {
-            self.open.truncate(OPEN_SEGMENTS - 1);
-            self.open.push_front((number, Arc::clone(file)));
-        }
+        self.open.truncate(OPEN_SEGMENTS - 1);
+        self.open.push_front((number, Arc::clone(file)));
     }
 
     /// Forgets the open file of a removed segment, which takes disk space until it is closed.

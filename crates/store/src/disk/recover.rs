@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 
+use super::batch::marks_of;
 use super::copy::rewrite;
 use super::error::{damaged, io_error};
 use super::frame::{FrameHeader, FrameKind, HEADER, Location};
@@ -12,7 +13,7 @@ use super::segment::{ActiveSegment, SEGMENT_HEADER, SegmentHeader, UNFINISHED, n
 use super::view::{FrameStart, Segment, View};
 use super::walk::{Found, Walk};
 use super::{File, Files};
-use crate::{StoreError, StoreErrorKind};
+use crate::{Mark, StoreError, StoreErrorKind};
 
 /// The data removed from a log when it was opened. It was being written when the process or the machine stopped, and no
 /// append had reported it as durable.
@@ -55,10 +56,17 @@ pub(super) struct Opened {
 pub(super) fn recover(files: &dyn Files, options: &DiskLogOptions) -> Result<Opened, StoreError> {
     let mut segments = VecDeque::new();
     let mut last: Option<(SegmentHeader, Box<dyn File>)> = None;
+    let (mut marks, mut merged) = (Vec::new(), Vec::new());
     for number in segment_numbers(files)? {
         let (header, file, segment) = open_segment(files, number)?;
-        if let Some((previous, _)) = &last {
-            check_order(files, *previous, header)?;
+        while let Some(old) = segments.pop_back_if(|old: &mut Segment| old.number >= segment.replaces) {
+            merged.push(old.number);
+        }
+        if let Some(previous) = segments.back() {
+            check_order(files, previous, header)?;
+        }
+        if header.replaces.is_some() {
+            marks.extend(carried_marks(&*file, number).unwrap_or_default());
         }
         last = Some((header, file));
         segments.push_back(segment);
@@ -81,6 +89,13 @@ pub(super) fn recover(files: &dyn Files, options: &DiskLogOptions) -> Result<Ope
     let failed = |error| io_error(format!("opening {path}"), error);
     // A killed process may have left names that are not durable.
     files.sync().map_err(failed)?;
+    // A crash has interrupted the compaction that replaced them.
+    for name in merged.into_iter().map(name_of) {
+        files
+            .remove(&name)
+            .and_then(|()| files.sync())
+            .map_err(|error| io_error(format!("removing {}", files.path(&name)), error))?;
+    }
     let mut walk = Walk::new(&*file, number).map_err(failed)?;
     let scan = scan(&mut walk, header.first, u64::MAX).map_err(failed)?;
     let size = walk.length();
@@ -95,6 +110,7 @@ pub(super) fn recover(files: &dyn Files, options: &DiskLogOptions) -> Result<Ope
     }
     let mut view = View::new(segments, next, options.cache_bytes);
     view.marks.merge(scan.marks);
+    view.marks.merge(marks);
     let active = ActiveSegment { file, path, number, end, size: size.max(end) };
     Ok(Opened { view, active: Some(active), recovered: Recovered { cuts } })
 }
@@ -123,14 +139,21 @@ fn open_segment(files: &dyn Files, number: u64) -> Result<(SegmentHeader, Box<dy
     let marks = FrameHeader::from_bytes(&start[SEGMENT_HEADER..read.max(SEGMENT_HEADER)], at)
         .ok_or_else(|| damaged(&path, at.offset, "the marks at the start of the segment are damaged"))?;
     let length = file.length().map_err(failed)?;
-    let segment = Segment::new(number, header.first, at.offset + marks.size(), length);
+    let segment = Segment::new(header, at.offset + marks.size(), length);
     Ok((header, file, segment))
 }
 
+/// Returns the marks at the start of a segment; `None` if they are unreadable.
+fn carried_marks(file: &dyn File, segment: u64) -> Option<Vec<Mark>> {
+    let (mut walk, offset) = (Walk::new(file, segment).ok()?, SEGMENT_HEADER as u64);
+    let Found::Frame(header) = walk.find(offset).ok()? else { return None };
+    marks_of(walk.contents(offset, &header).ok()??)
+}
+
 /// Checks that no segment is missing and that event numbers do not decrease.
-fn check_order(files: &dyn Files, previous: SegmentHeader, header: SegmentHeader) -> Result<(), StoreError> {
-    if header.segment != previous.segment + 1 {
-        let missing = files.path(&name_of(previous.segment + 1));
+fn check_order(files: &dyn Files, previous: &Segment, header: SegmentHeader) -> Result<(), StoreError> {
+    if header.covers_from() != previous.number + 1 {
+        let missing = files.path(&name_of(previous.number + 1));
         return Err(StoreError::new(StoreErrorKind::Damaged, format!("{missing} is missing")));
     }
     if header.first < previous.first {

@@ -116,14 +116,20 @@ struct Segment {
 fn examine(files: &dyn Files) -> Result<Examined, StoreError> {
     let mut examined = Examined::default();
     let numbers = segment_numbers(files)?;
-    let segments = numbers.into_iter().map(|number| Segment::open(files, number)).collect::<Result<Vec<_>, _>>()?;
+    let mut segments: Vec<Segment> = Vec::new();
+    for number in numbers {
+        let segment = Segment::open(files, number)?;
+        // Opening the log removes the segments that a compacted one has replaced.
+        segments.retain(|earlier| earlier.number < segment.covers_from());
+        segments.push(segment);
+    }
     // The number of the previous segment, and the number after its last event.
     let mut previous: Option<(u64, u64)> = None;
     for (index, segment) in segments.iter().enumerate() {
         let following = segments.get(index + 1);
         let first = segment.first_event(previous)?;
         if let Some((number, after)) = previous {
-            for missing in number + 1..segment.number {
+            for missing in number + 1..segment.covers_from() {
                 examined.add_missing(files, missing, after, first.saturating_sub(after));
             }
         }
@@ -133,7 +139,7 @@ fn examine(files: &dyn Files) -> Result<Examined, StoreError> {
             examined.add_unreadable(segment, &scan, first, limit.unwrap_or(first));
         } else {
             examined.check_header(segment, first);
-            let is_followed = following.is_some_and(|following| following.number == segment.number + 1);
+            let is_followed = following.is_some_and(|following| following.covers_from() == segment.number + 1);
             examined.check_frames(segment, &scan, limit.filter(|_| is_followed), limit.is_none())?;
         }
         previous = Some((segment.number, scan.after));
@@ -155,6 +161,10 @@ impl Segment {
             return Err(bad.error(&path));
         }
         Ok(Self { number, path, file, header })
+    }
+
+    fn covers_from(&self) -> u64 {
+        self.header.map_or(self.number, SegmentHeader::covers_from)
     }
 
     /// Returns the number of its first event, from the header, the frames or the end of the previous segment.
@@ -179,7 +189,7 @@ impl Examined {
     fn add_missing(&mut self, files: &dyn Files, segment: u64, first: u64, events: u64) {
         let why = "the file is missing".to_owned();
         let damage = Damage { file: files.path(&name_of(segment)), offset: 0, bytes: 0, events, why };
-        self.findings.push(Finding { damage, segment, fix: Fix::Segment(SegmentHeader { segment, first }) });
+        self.findings.push(Finding { damage, segment, fix: Fix::Segment(SegmentHeader::new(segment, first)) });
     }
 
     /// Adds a segment without readable records. Even one without events begins with marks.
@@ -190,14 +200,14 @@ impl Examined {
         };
         let bytes = scan.tail.map_or(0, |tail| tail.end - offset);
         let damage = Damage { file: segment.path.clone(), offset, bytes, events: limit.saturating_sub(first), why };
-        let header = SegmentHeader { segment: segment.number, first };
+        let header = segment.header.unwrap_or(SegmentHeader::new(segment.number, first));
         self.findings.push(Finding { damage, segment: segment.number, fix: Fix::Segment(header) });
     }
 
     fn check_header(&mut self, Segment { number, path, header, .. }: &Segment, first: u64) {
         let Err(bad) = header else { return };
         let damage = Damage { file: path.clone(), offset: 0, bytes: SEGMENT_HEADER as u64, events: 0, why: bad.why() };
-        let header = SegmentHeader { segment: *number, first };
+        let header = SegmentHeader::new(*number, first);
         self.findings.push(Finding { damage, segment: *number, fix: Fix::Header(header) });
     }
 

@@ -12,8 +12,9 @@ use crate::{Mark, StoreError, StoreErrorKind};
 
 /// The size of a segment header in bytes. The frame with the carried marks follows.
 pub(super) const SEGMENT_HEADER: usize = 64;
-/// The format that this version reads and writes.
+/// The format of a segment as it was appended to, and of a compacted one.
 const FORMAT: u32 = 1;
+const COMPACTED_FORMAT: u32 = 2;
 const MAGIC: [u8; 8] = *b"TIDELOG\n";
 const SUFFIX: &str = ".log";
 /// The name of a segment that is being created. It is not part of the log yet.
@@ -32,13 +33,24 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SegmentHeader {
-    /// The number of the segment. Segments are numbered without gaps.
+    /// The number of the segment. Segments are numbered without gaps, apart from those that a compacted one replaces.
     pub(super) segment: u64,
     /// The number of its first event.
     pub(super) first: u64,
+    /// For a compacted segment: the number of the first segment that it replaces.
+    pub(super) replaces: Option<u64>,
 }
 
 impl SegmentHeader {
+    pub(super) fn new(segment: u64, first: u64) -> Self {
+        Self { segment, first, replaces: None }
+    }
+
+    /// Returns the lowest segment number whose events it has.
+    pub(super) fn covers_from(self) -> u64 {
+        self.replaces.unwrap_or(self.segment)
+    }
+
     /// Returns the header, followed by the frame with the current marks.
     pub(super) fn with_marks(self, marks: &[Mark]) -> Result<Vec<u8>, StoreError> {
         let mut contents = Vec::new();
@@ -52,9 +64,10 @@ impl SegmentHeader {
     pub(super) fn to_bytes(self) -> [u8; SEGMENT_HEADER] {
         let mut bytes = [0; SEGMENT_HEADER];
         bytes[..8].copy_from_slice(&MAGIC);
-        bytes[8..12].copy_from_slice(&FORMAT.to_le_bytes());
+        bytes[8..12].copy_from_slice(&self.replaces.map_or(FORMAT, |_| COMPACTED_FORMAT).to_le_bytes());
         bytes[16..24].copy_from_slice(&self.segment.to_le_bytes());
         bytes[24..32].copy_from_slice(&self.first.to_le_bytes());
+        bytes[32..40].copy_from_slice(&self.replaces.unwrap_or(0).to_le_bytes());
         let checksum = crc32c(&bytes[..SEGMENT_HEADER - 4]);
         bytes[SEGMENT_HEADER - 4..].copy_from_slice(&checksum.to_le_bytes());
         bytes
@@ -68,12 +81,13 @@ impl SegmentHeader {
             return Err(BadHeader::Damaged);
         }
         let number = |at: usize| bytes[at..].first_chunk().copied().map(u64::from_le_bytes).ok_or(BadHeader::Damaged);
-        match bytes[8..].first_chunk().copied().map(u32::from_le_bytes) {
-            Some(FORMAT) => {}
+        let replaces = match bytes[8..].first_chunk().copied().map(u32::from_le_bytes) {
+            Some(FORMAT) => None,
+            Some(COMPACTED_FORMAT) => Some(number(32)?),
             Some(format) => return Err(BadHeader::Format(format)),
             None => return Err(BadHeader::Damaged),
-        }
-        let header = Self { segment: number(16)?, first: number(24)? };
+        };
+        let header = Self { segment: number(16)?, first: number(24)?, replaces };
         if header.segment == segment { Ok(header) } else { Err(BadHeader::Other(header.segment)) }
     }
 }
@@ -93,7 +107,9 @@ impl BadHeader {
         match self {
             Self::Damaged => "the segment header is damaged".to_owned(),
             Self::Other(found) => format!("the file contains segment {found}; it was renamed"),
-            Self::Format(found) => format!("unsupported log format {found}; this version reads format {FORMAT}"),
+            Self::Format(found) => {
+                format!("unsupported log format {found}; this version reads up to format {COMPACTED_FORMAT}")
+            }
         }
     }
 
@@ -189,7 +205,7 @@ mod tests {
 
     #[test]
     fn headers_with_a_flipped_bit_are_damaged() {
-        let header = SegmentHeader { segment: 7, first: 1_000 };
+        let header = SegmentHeader { segment: 7, first: 1_000, replaces: Some(5) };
         let bytes = header.to_bytes();
         assert_eq!(SegmentHeader::from_bytes(&bytes, 7), Ok(header));
         for bit in 0..SEGMENT_HEADER * 8 {
@@ -201,13 +217,13 @@ mod tests {
 
     #[test]
     fn renamed_segments_and_other_formats_are_reported() {
-        let mut bytes = SegmentHeader { segment: 7, first: 1_000 }.to_bytes();
+        let mut bytes = SegmentHeader::new(7, 1_000).to_bytes();
         assert_eq!(SegmentHeader::from_bytes(&bytes, 8), Err(BadHeader::Other(7)));
-        bytes[8] = 2;
+        bytes[8] = 3;
         let checksum = crc32c(&bytes[..SEGMENT_HEADER - 4]);
         bytes[SEGMENT_HEADER - 4..].copy_from_slice(&checksum.to_le_bytes());
         let error = SegmentHeader::from_bytes(&bytes, 7).unwrap_err().error("journal/0000000007.log");
-        let expected = "journal/0000000007.log at byte 0: unsupported log format 2; this version reads format 1";
+        let expected = "journal/0000000007.log at byte 0: unsupported log format 3; this version reads up to format 2";
         assert_eq!(error.to_string(), expected);
     }
 }

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use super::compaction::Examination;
+use super::segment::SegmentHeader;
 use crate::marks::Marks;
 use crate::recent::RecentEvents;
 use crate::{BatchChunk, EventBatch, Position};
@@ -25,12 +27,24 @@ pub(super) struct Segment {
     pub(super) end: u64,
     /// Some of its frames, in order, so that an event is found without reading the whole segment.
     index: Vec<FrameStart>,
+    /// The lowest segment number whose events it has.
+    pub(super) replaces: u64,
+    /// Changes with each compaction.
+    pub(super) version: u64,
+    pub(super) examination: Option<Examination>,
 }
 
 impl Segment {
     /// `records` is the offset of the first frame with events.
-    pub(super) fn new(number: u64, first: u64, records: u64, end: u64) -> Self {
-        Self { number, first, end, index: vec![FrameStart { offset: records, event: first }] }
+    pub(super) fn new(header: SegmentHeader, records: u64, end: u64) -> Self {
+        let (number, first, replaces) = (header.segment, header.first, header.covers_from());
+        let index = vec![FrameStart { offset: records, event: first }];
+        Self { number, first, end, index, replaces, version: 0, examination: None }
+    }
+
+    /// Returns the frame after the carried marks.
+    pub(super) fn start(&self) -> FrameStart {
+        self.index[0]
     }
 
     /// Whether the segment holds nothing but its header and carried marks.
@@ -73,6 +87,9 @@ pub(super) enum Lookup {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ReadPlan {
     pub(super) segment: u64,
+    pub(super) version: u64,
+    /// The first frame of the segment.
+    pub(super) start: FrameStart,
     /// The frame to start from.
     pub(super) frame: FrameStart,
     /// The number after the last event of the segment.
@@ -190,7 +207,24 @@ impl View {
         let index = self.segments.partition_point(|segment| segment.first <= number).checked_sub(1)?;
         let segment = &self.segments[index];
         let limit = self.segments.get(index + 1).map_or(self.next(), |following| following.first);
-        Some(ReadPlan { segment: segment.number, frame: segment.frame_before(number), limit })
+        let (start, frame) = (segment.start(), segment.frame_before(number));
+        Some(ReadPlan { segment: segment.number, version: segment.version, start, frame, limit })
+    }
+
+    /// Returns the segment of a plan, unless it has been removed or compacted since.
+    pub(super) fn planned_segment(&mut self, plan: ReadPlan) -> Option<&mut Segment> {
+        self.segment_mut(plan.segment).filter(|segment| segment.version == plan.version)
+    }
+
+    /// Adds a compacted segment whose events end before number `limit`. Returns the numbers of the segments that it
+    /// replaces, and the events that leave the cache.
+    pub(super) fn replace(&mut self, segment: Segment, limit: u64) -> (Vec<u64>, Vec<EventBatch>) {
+        let first = self.segments.partition_point(|old| old.number < segment.replaces);
+        let end = self.segments.partition_point(|old| old.number <= segment.number);
+        let replaced = self.segments.drain(first..end).map(|old| old.number).collect();
+        self.segments.insert(first, segment);
+        self.update_unreleased_bytes();
+        (replaced, self.recent.release(limit))
     }
 
     /// Returns the segment with this number, unless it has been removed.

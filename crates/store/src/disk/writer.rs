@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use super::Files;
+use super::compaction::{Compaction, excess};
 use super::error::io_error;
 use super::frame::Location;
 use super::options::{DiskLogOptions, SizeLimit};
@@ -12,10 +13,12 @@ use super::queue::{AppendRequest, Appended, Request, Shared, State, stopped};
 use super::recover::recover;
 use super::segment::{ActiveSegment, SegmentHeader, create, name_of};
 use super::view::Segment;
-use crate::StoreError;
+use crate::{StoreError, StoreErrorKind};
 
 /// The maximum size of a write that combines several appends.
 const MAX_WRITE: u64 = 4 * 1024 * 1024;
+/// The most steps of a compaction that an append waits for.
+const MAX_STEPS: u32 = 4;
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -30,9 +33,20 @@ pub(super) struct Writer {
     unsynced: Option<(Vec<AppendRequest>, u64)>,
     /// Segments that have left the log and whose files still have to be removed.
     to_remove: Vec<u64>,
+    compacting: Compacting,
     buffer: Vec<u8>,
     /// Locks the folder until the writer has finished.
     _lock: Box<dyn std::fmt::Debug + Send + Sync>,
+}
+
+/// The state of the compaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Compacting {
+    Idle,
+    /// With the number of steps since the last append.
+    Running(u32),
+    /// It tries again with the next segment, because each attempt reads a whole one.
+    Failed,
 }
 
 impl Writer {
@@ -52,26 +66,65 @@ impl Writer {
             overlay,
             unsynced: None,
             to_remove: Vec::new(),
+            compacting: Compacting::Idle,
             buffer: Vec::new(),
             _lock: lock,
         }
     }
 
-    /// Does one step: a sync, a write or the removal of segments. Returns whether there was anything to do.
+    /// Does one step: a sync, a write, a compaction or the removal of segments. Returns whether there was anything to do.
     pub(super) fn turn(&mut self) -> bool {
         if let Some((appends, end)) = self.unsynced.take() {
             self.sync(appends, end);
+            return true;
+        }
+        if self.is_compaction_next() {
+            self.compact();
             return true;
         }
         let request = self.shared.lock().next_request_if(|_| true);
         match request {
             None => return false,
             Some(Request::RemoveSegments(reply)) => {
-                let _ = reply.send(self.remove_segments());
+                let _ = reply.send(self.remove_segments(self.plain_limit()));
             }
             Some(Request::Append(append)) => self.write(append),
         }
         true
+    }
+
+    /// Appends and compaction take turns. The compaction gets more steps while the log exceeds its limit by a segment.
+    fn is_compaction_next(&self) -> bool {
+        let Compacting::Running(steps) = self.compacting else { return false };
+        let state = self.shared.lock();
+        let is_far_behind = || excess(&state.view, &self.options) > self.options.segment_bytes();
+        !state.closing && (steps == 0 || !state.has_requests() || (steps < MAX_STEPS && is_far_behind()))
+    }
+
+    fn compact(&mut self) {
+        let (shared, files, options) = (&*self.shared, &*self.files, &self.options);
+        let stepped = match (Compaction { shared, files, options, to_remove: &mut self.to_remove }).step() {
+            Ok(has_stepped) => self.remove_segments(u64::MAX).map(|()| has_stepped),
+            // A lower limit must free a full disk, although a compaction needs space itself.
+            Err(error) if error.kind() == StoreErrorKind::Full => {
+                let limit = self.options.drop_limit().saturating_add(2 * self.options.segment_bytes());
+                self.remove_segments(limit).and(Err(error))
+            }
+            Err(error) => Err(error),
+        };
+        self.compacting = match (stepped, self.compacting) {
+            (Ok(true), Compacting::Running(steps)) => Compacting::Running(steps.saturating_add(1)),
+            (Ok(_), _) => Compacting::Idle,
+            (Err(error), _) => {
+                warn(&error, "cannot compact the log; it exceeds its size limit");
+                Compacting::Failed
+            }
+        };
+    }
+
+    /// Returns the size above which the oldest segments are removed. With readers, the compaction enforces the limit instead.
+    fn plain_limit(&self) -> u64 {
+        if self.shared.lock().readers.is_some() { u64::MAX } else { self.options.drop_limit() }
     }
 
     /// Handles requests until the log is closed.
@@ -214,9 +267,12 @@ impl Writer {
         }
         self.shared.appended.notify_waiters();
         if let SizeLimit::DropOldest(_) = self.options.limit
-            && let Err(error) = self.remove_segments()
+            && let Err(error) = self.remove_segments(self.plain_limit())
         {
             warn(&error, "cannot remove old segments; the log exceeds its size limit");
+        }
+        if self.compacting != Compacting::Failed && self.shared.lock().readers.is_some() {
+            self.compacting = Compacting::Running(0);
         }
     }
 
@@ -227,7 +283,8 @@ impl Writer {
             let number = view.segments.back().map_or(1, |last| last.number + u64::from(!last.is_empty()));
             (number, view.next(), view.marks.to_vec())
         };
-        let start = SegmentHeader { segment: number, first }.with_marks(&marks)?;
+        let header = SegmentHeader::new(number, first);
+        let start = header.with_marks(&marks)?;
         let end = start.len() as u64;
         let size = self.options.segment_bytes().max(end + bytes);
         let file = create(&*self.files, number, &start, size)?;
@@ -235,18 +292,22 @@ impl Writer {
             full.truncate();
         }
         self.active = Some(ActiveSegment { file, path: self.files.path(&name_of(number)), number, end, size });
-        self.shared.lock().view.add_segment(Segment::new(number, first, end, end));
+        self.shared.lock().view.add_segment(Segment::new(header, end, end));
+        self.compacting = Compacting::Idle;
         // The previous segment may have been released while it was the last one.
-        if let Err(error) = self.remove_segments() {
+        if let Err(error) = self.remove_segments(self.plain_limit()) {
             warn(&error, "cannot remove a released segment");
         }
         Ok(())
     }
 
-    /// Removes segments that are released or exceed the size limit, oldest first. Each removal is synced before the
+    /// Removes segments that are released or exceed `max_bytes`, oldest first. Each removal is synced before the
     /// next, so that a crash leaves no gap.
-    fn remove_segments(&mut self) -> Result<(), StoreError> {
-        let max_bytes = if let SizeLimit::DropOldest(bytes) = self.options.limit { bytes } else { u64::MAX };
+    fn remove_segments(&mut self, max_bytes: u64) -> Result<(), StoreError> {
+        // The segment that has replaced a merged one must be durable first.
+        if !self.to_remove.is_empty() {
+            self.files.sync().map_err(|error| io_error(format!("syncing {}", self.files.path("")), error))?;
+        }
         loop {
             while let Some(number) = self.to_remove.first() {
                 let name = name_of(*number);

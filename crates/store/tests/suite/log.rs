@@ -1,5 +1,6 @@
 //! Tests of `DiskLog`.
 
+mod backlog;
 mod damage;
 mod faults;
 mod files;

@@ -1,9 +1,12 @@
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
 use tidegate_base::Random;
 use tidegate_store::{
-    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, Mark, Position, Space, StateStore, StoreError,
+    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, LogReader, Loss, Mark, Position, Selection, Space,
+    StateStore, StoreError,
 };
 
 use super::Crash;
@@ -114,6 +117,23 @@ impl<L: EventLog> EventLog for CrashingLog<L> {
 
     fn size_bytes(&self) -> Option<u64> {
         self.log.size_bytes()
+    }
+
+    async fn read_selected(
+        &self,
+        from: Position,
+        max_bytes: usize,
+        _: Arc<Selection>,
+    ) -> Result<BatchChunk, StoreError> {
+        self.read_batches(from, max_bytes).await
+    }
+
+    fn set_readers(&self, readers: Vec<LogReader>) {
+        self.log.set_readers(readers);
+    }
+
+    fn losses(&self, reader: &str) -> Vec<Loss> {
+        self.log.losses(reader)
     }
 }
 

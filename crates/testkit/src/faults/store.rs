@@ -1,12 +1,13 @@
 use std::collections::VecDeque;
 use std::fmt;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use tidegate_base::Random;
 use tidegate_store::{
-    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, Mark, Position, Space, StateStore, StoreError,
-    StoreErrorKind,
+    Append, BatchChunk, Change, Chunk, EventBatch, EventLog, LogReader, Loss, Mark, Position, Selection, Space,
+    StateStore, StoreError, StoreErrorKind,
 };
 
 use crate::shared::{Chance, Shared};
@@ -153,6 +154,23 @@ impl<L: EventLog> EventLog for FaultyLog<L> {
 
     fn size_bytes(&self) -> Option<u64> {
         self.log.size_bytes()
+    }
+
+    async fn read_selected(
+        &self,
+        from: Position,
+        max_bytes: usize,
+        _: Arc<Selection>,
+    ) -> Result<BatchChunk, StoreError> {
+        self.read_batches(from, max_bytes).await
+    }
+
+    fn set_readers(&self, readers: Vec<LogReader>) {
+        self.log.set_readers(readers);
+    }
+
+    fn losses(&self, reader: &str) -> Vec<Loss> {
+        self.log.losses(reader)
     }
 }
 

@@ -273,7 +273,7 @@ fn other_formats_are_refused_and_not_repaired() {
     let disk = closed_log();
     let name = disk.names()[2].clone();
     let mut bytes = disk.contents(&name);
-    bytes[8] = 2;
+    bytes[8] = 3;
     let checksum = crc32c::crc32c(&bytes[..60]);
     bytes[60..64].copy_from_slice(&checksum.to_le_bytes());
     disk.open(&name, false).and_then(|file| file.write_at(&bytes[..64], 0)).expect("no errors");
