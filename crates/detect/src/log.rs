@@ -19,6 +19,7 @@ mod auto_scavenge;
 mod comeback;
 mod cut_line;
 mod fatal;
+mod old_crashes;
 mod outage;
 mod plugin;
 mod scavenge;
@@ -96,6 +97,9 @@ struct LoggedIssue {
     /// `None` for an issue from before the start of the agent, without saved progress.
     aftermath: Option<Aftermath>,
     returned: Return,
+    /// The earliest close by the agent's clock, after a late line about damaged or deleted data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    open_until: Option<i64>,
 }
 
 impl State for LoggedIssue {
@@ -132,7 +136,7 @@ impl State for LoggedIssue {
             return;
         }
         (self.lines, self.last, self.quiet_since) = (saved.lines, saved.last, saved.quiet_since);
-        (self.is_retried, self.aftermath) = (saved.is_retried, saved.aftermath);
+        (self.is_retried, self.aftermath, self.open_until) = (saved.is_retried, saved.aftermath, saved.open_until);
         self.returned.restore(saved.returned);
     }
 }

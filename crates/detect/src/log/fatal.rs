@@ -13,6 +13,7 @@ use crate::{DetectError, Detector, Finding};
 /// The start of the line that a node logs when it ends, before its exit code.
 const EXIT: &str = "Exiting with exit code: ";
 const DAMAGED_CHUNK: &str = "A chunk failed its verification, and the node logged a fatal error";
+const UNREADABLE_CHUNK: &str = "The node could not open a chunk, and logged a fatal error";
 const FULL_DISK: &str = "The disk was full, and the node logged a fatal error";
 const FULL_HEAP: &str = "The node ran out of memory, and logged a fatal error";
 const TOO_MANY_EVENTS: &str = "The node refuses to delete more events than `MaxTruncation` allows, as it logged";
@@ -22,7 +23,8 @@ const VERIFICATION: &str = "Verification of chunk";
 /// The `node-fatal` detector: finds fatal errors in the log of a node.
 ///
 /// - **Opens** with a log line of level Fatal, or when the process ends with an exit code other than 0. Most of these
-///   errors end the process, but not all. Those that an orderly shutdown causes do not count.
+///   errors end the process, but not all. Those that an orderly shutdown causes do not count. Nor does a crash that
+///   is more than a day old, if the node has run since and the line reports no damage.
 /// - **Closes** when the node is running, 10 minutes after the last such line. Its log, its up time and its
 ///   gossip show that it is running. If it crashes at each start, the issue stays open. A silent node may be down, so
 ///   silence never closes the issue. After missing data, the 10 minutes begin again. A restart of tidegate pauses them.
@@ -83,7 +85,7 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     } else if text(VERIFICATION) {
         (DAMAGED_CHUNK, Some(replace_data))
     } else if text("BadChunkInDatabaseException") {
-        ("The node could not open a chunk, and logged a fatal error", Some(replace_data))
+        (UNREADABLE_CHUNK, Some(replace_data))
     } else {
         (explain(record), None)
     };
@@ -95,6 +97,16 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     let summary = if is_license { "License error" } else { "Fatal error" };
     let aftermath = (!exits).then(|| aftermath(cause));
     Some(Problem { severity: Severity::Critical, summary, cause, remedy, aftermath, relation })
+}
+
+/// Returns the problem in a line that was held back as a crash.
+pub(super) fn crash(record: &LogRecord) -> Option<Problem> {
+    problem(record, &mut Shutdowns::default())
+}
+
+/// Returns whether a problem is resolved once the node has run again. A restart does not repair data.
+pub(super) fn is_harmless_later(problem: &Problem) -> bool {
+    ![DAMAGED_CHUNK, UNREADABLE_CHUNK, TOO_MANY_EVENTS].contains(&problem.cause)
 }
 
 fn aftermath(cause: &str) -> Aftermath {

@@ -6,7 +6,10 @@ use tidegate_event::internal::Comeback;
 use tidegate_event::{Event, LogRecord, Presence, Resource, Sample, Severity, Signal};
 
 use super::comeback::{Aftermath, CHECK_AGAIN};
-use super::{Clock, LoggedIssue, MAX_NODES, NodeFatal, cut_line, is_from_database, quote};
+use super::old_crashes::OldCrashes;
+use super::{
+    Clock, LogTruncation, LoggedIssue, MAX_NODES, NodeFatal, cut_line, fatal, is_from_database, quote, storage,
+};
 use crate::clock::to_ms;
 use crate::common::Common;
 use crate::figure::{duration, on};
@@ -64,14 +67,21 @@ macro_rules! outage_detector {
 
             fn save_progress(&self) -> Option<String> {
                 let progress = self.outages.nodes.save_progress("");
-                $(let progress = $crate::resources::join_progress(progress, self.$state.save());)?
+                $(
+                    let rest = $crate::resources::join_progress(self.$state.save(), self.outages.old_crashes.save());
+                    let progress = $crate::resources::join_progress(progress, rest);
+                )?
                 progress
             }
 
             fn restore_progress(&mut self, saved: &str, pause: Duration) {
                 let parts = $crate::resources::split_progress(saved);
                 self.outages.nodes.restore_unordered(parts.0, pause);
-                $(self.$state.restore(parts.1);)?
+                $(
+                    let (state, old_crashes) = $crate::resources::split_progress(parts.1);
+                    self.$state.restore(state);
+                    self.outages.old_crashes.restore(old_crashes);
+                )?
             }
 
             fn forget_issue(&mut self, issue: &tidegate_event::IssueEvent) {
@@ -95,6 +105,7 @@ pub(super) struct Outages {
     /// Returns the aftermath of an issue from before the start of the agent, by its cause.
     aftermath: fn(&str) -> Aftermath,
     pub(super) nodes: Resources<LoggedIssue>,
+    pub(super) old_crashes: OldCrashes,
     rounds: ClusterRounds,
 }
 
@@ -154,7 +165,14 @@ impl Settings {
         }
         self.common.check()?;
         let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
-        Ok(Outages { settings: self, subject, aftermath, nodes, rounds: ClusterRounds::default() })
+        Ok(Outages {
+            settings: self,
+            subject,
+            aftermath,
+            nodes,
+            old_crashes: OldCrashes::default(),
+            rounds: ClusterRounds::default(),
+        })
     }
 }
 
@@ -170,9 +188,11 @@ impl Outages {
         problem: impl FnOnce(&LogRecord) -> Option<Problem>,
         findings: &mut Vec<Finding>,
     ) {
-        if !self.nodes.is_empty()
-            && let Some(round) = self.rounds.observe(signal)
-        {
+        let has_nodes = !self.nodes.is_empty() || !self.old_crashes.is_empty();
+        if let Signal::Views(_) = signal {
+            self.old_crashes.note_gossip();
+        }
+        if has_nodes && let Some(round) = self.rounds.observe(signal) {
             return self.gossip(&round, findings);
         }
         match signal {
@@ -182,20 +202,55 @@ impl Outages {
                 // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
                 match problem(record) {
                     Some(problem) if restored.is_some() || is_from_database(record) => {
-                        self.open(record, problem, findings);
+                        self.open_unless_old(record, problem, findings);
                     }
                     None if self.nodes.is_open_for(record) && is_from_database(record) => {
                         self.runs(&self.nodes.writer(record), record.at, Clock::Node, findings);
+                    }
+                    None if !self.old_crashes.is_empty() => {
+                        self.old_crashes.observe(record, TimeDelta::milliseconds(to_ms(self.settings.quiet)));
                     }
                     _ => {}
                 }
             }
             Signal::Event(Event::Metric(sample)) => {
-                if !self.nodes.is_empty() && *sample.name == *UP_TIME {
+                if has_nodes && *sample.name == *UP_TIME {
                     self.up_time(sample, findings);
                 }
             }
             other => self.nodes.observe(other, findings),
+        }
+    }
+
+    /// A line that must page also opens the old crashes of its node, which may be its cause.
+    fn open_unless_old(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
+        let may_wait = self.nodes.kind() == NodeFatal::KIND && fatal::is_harmless_later(&problem);
+        if may_wait && !self.nodes.is_open_for(record) && self.old_crashes.hold(record) {
+            return;
+        }
+        let earlier = self.old_crashes.take(&self.nodes.writer(record));
+        self.open_old_crashes(&earlier, findings);
+        self.open(record, problem, findings);
+        // The later lines of a backlog would close the issue before anybody is paged.
+        let quiet = to_ms(self.settings.quiet);
+        let arrival = self.old_crashes.now().map(|now| now.timestamp_millis());
+        let is_about_data = match self.nodes.kind() {
+            NodeFatal::KIND => !may_wait,
+            LogTruncation::KIND => true,
+            _ => storage::is_damage(&problem),
+        };
+        if let Some(arrival) =
+            arrival.filter(|arrival| is_about_data && arrival - record.at.timestamp_millis() > quiet / 2)
+        {
+            self.edit(&self.nodes.writer(record), record.at, |issue| {
+                issue.open_until = Some(arrival.saturating_add(quiet));
+            });
+        }
+    }
+
+    fn open_old_crashes(&mut self, lines: &[LogRecord], findings: &mut Vec<Finding>) {
+        for (line, problem) in lines.iter().filter_map(|line| Some((line, fatal::crash(line)?))) {
+            self.open(line, problem, findings);
         }
     }
 
@@ -296,11 +351,15 @@ impl Outages {
 
     /// Processes a sign that a node is running: closes its issue if there was no other line for long enough.
     fn runs(&mut self, resource: &Resource, at: DateTime<Utc>, clock: Clock, findings: &mut Vec<Finding>) {
+        if let Clock::Agent = clock {
+            self.old_crashes.note_running(resource);
+        }
         let enough = to_ms(self.settings.quiet);
-        let subject = self.subject;
+        let (subject, now) = (self.subject, self.old_crashes.now().map(|now| now.timestamp_millis()));
         let resolved = |issue: &mut LoggedIssue| {
             let quiet = issue.quiet(clock, at.timestamp_millis());
-            let quiet = (quiet >= enough).then(|| span(TimeDelta::milliseconds(quiet)))?;
+            let has_paged = issue.open_until.is_none_or(|until| now >= Some(until));
+            let quiet = (quiet >= enough && has_paged).then(|| span(TimeDelta::milliseconds(quiet)))?;
             Some(format!("No other {subject} was seen for {quiet}, and the node was running at {}.", time(at)))
         };
         self.nodes.other_sign(resource, at, resolved, findings);
@@ -308,6 +367,8 @@ impl Outages {
 
     /// Reports silent nodes. Their issues keep the logged cause: the node may be silent because of it.
     pub(super) fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        let old_crashes = self.old_crashes.tick(now);
+        self.open_old_crashes(&old_crashes, findings);
         let why = || format!("There has been no sign of the node for {}.", duration(self.settings.common.stale_after));
         let earlier = findings.len();
         self.nodes.tick(now, why, findings);

@@ -9,6 +9,8 @@ use super::{archive, is_interrupted};
 use crate::remedy::{MORE_MEMORY, OUT_OF_MEMORY, WriteRemedy, replace_data};
 use crate::{DetectError, Detector, Finding};
 
+const DAMAGED_INDEX: &str = "The index is damaged and must be rebuilt, as the node logged";
+const INVALID_RECORD: &str = "A chunk of the database may be damaged: the node found an invalid record";
 const REBUILD: WriteRemedy = |_| "Let the node rebuild its index, and do not restart it in that time.".to_owned();
 const CHECK_POSITION: WriteRemedy = |_| {
     "Check the saved position of the client. If the same read works on another node, check the disk of this one."
@@ -66,7 +68,7 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else if starts_with("ReadIndex is corrupted") && lacks_memory(record) {
         ("Index fails", "The node ran out of memory while it loaded its index", Some(ADD_MEMORY))
     } else if starts_with("ReadIndex is corrupted") {
-        ("Damaged index", "The index is damaged and must be rebuilt, as the node logged", Some(REBUILD))
+        ("Damaged index", DAMAGED_INDEX, Some(REBUILD))
     } else if starts_with("A hash collision resulted in not finding the last event number") {
         (
             "Index lookups fail",
@@ -94,10 +96,15 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
         Some(Problem { severity: Severity::Warning, ..problem(cause, Some(CHECK_POSITION)) })
     } else if exception.contains("InvalidReadException") {
         // The node's own index has led to this record.
-        Some(problem("A chunk of the database may be damaged: the node found an invalid record", None))
+        Some(problem(INVALID_RECORD, None))
     } else {
         Some(problem("The node logged an error for a read", Some(CHECK_READ)))
     }
+}
+
+/// Returns whether a problem is about damaged data.
+pub(super) fn is_damage(problem: &Problem) -> bool {
+    [DAMAGED_INDEX, INVALID_RECORD].contains(&problem.cause)
 }
 
 fn lacks_memory(record: &LogRecord) -> bool {

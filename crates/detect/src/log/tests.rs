@@ -10,6 +10,7 @@ use crate::test_util::{Receive, at, cause, cluster, details, gap, node, open_iss
 use crate::{Condition, Detector, Finding};
 
 mod errors;
+mod old_crashes;
 mod pods;
 mod restarts;
 mod state_size;
