@@ -32,6 +32,23 @@ pub(crate) async fn open(dir: &Directory, bulk_bytes: u64) -> Result<Opened, Sto
     })
 }
 
+/// Returns whether the volume of `dir` has room for another segment of the bulk log.
+#[cfg(target_os = "linux")]
+pub(crate) fn has_space(dir: &Path) -> bool {
+    const SEGMENT_BYTES: u64 = 16 << 20;
+    rustix::fs::statvfs(dir).is_ok_and(|volume| {
+        // Some file systems have no fixed number of inodes.
+        let has_inodes = volume.f_files == 0 || volume.f_favail > 0;
+        let is_writable = !volume.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY);
+        has_inodes && is_writable && volume.f_bavail.saturating_mul(volume.f_frsize) >= SEGMENT_BYTES
+    })
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn has_space(_: &Path) -> bool {
+    true
+}
+
 /// Closes the folder of an earlier version to other users, as a new one is. A folder with other files stays as it is: it
 /// may be `/tmp`.
 #[cfg_attr(not(unix), expect(unused_variables))]

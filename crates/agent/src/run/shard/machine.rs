@@ -84,6 +84,8 @@ pub(super) struct Machine {
     polled_at: Option<Instant>,
     /// Whether no agent is active; `None` until that is certain.
     is_down: Option<bool>,
+    /// Since when this standby has left the free lease to others, because its disk is full.
+    deferring_since: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -119,6 +121,7 @@ impl Machine {
             active_seen_at: now,
             polled_at: None,
             is_down: None,
+            deferring_since: None,
         }
     }
 
@@ -184,7 +187,15 @@ impl Machine {
         let Role::Standby(acquire_at) = &mut self.role else { return false };
         // After an outage of the database, the holder gets the time to renew first.
         let acquire_at = *acquire_at.get_or_insert(now + self.times.lease);
-        holder == Holder::Nobody && now >= acquire_at
+        let is_due = holder == Holder::Nobody && now >= acquire_at;
+        self.deferring_since.take_if(|_| !is_due);
+        is_due
+    }
+
+    /// Returns whether a standby with a full disk still leaves the free lease to one that can store log lines.
+    pub(super) fn defers(&mut self, now: Instant) -> bool {
+        // The next poll would be more than a lease late.
+        now + self.times.poll() < *self.deferring_since.get_or_insert(now) + self.times.lease
     }
 
     /// Records that another agent has released the lease, so a standby has nobody to wait for.
@@ -203,6 +214,7 @@ impl Machine {
 
     /// Records a takeover whose request began at `started_at`.
     pub(super) fn acquired(&mut self, started_at: Instant, epoch: u64) {
+        self.deferring_since = None;
         self.role = Role::Active(ActiveState {
             epoch,
             until: started_at + self.times.permit(),

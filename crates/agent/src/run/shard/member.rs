@@ -224,6 +224,9 @@ impl Member {
         if !self.update(|view| view.polled(&status, &self.settings, is_first)) {
             return Ok(None);
         }
+        if !self.has_space().await && self.update(|view| view.machine.defers(Instant::now())) {
+            return Ok(None);
+        }
         let started_at = Instant::now();
         let Some(state) = self.shard.acquire(&self.identity).await? else { return Ok(None) };
         self.update(|view| {
@@ -233,6 +236,13 @@ impl Member {
         });
         tracing::warn!(shard = self.settings.shard(), epoch = state.epoch(), "this agent is now active");
         Ok(Some(HeldLease::start(self, state)))
+    }
+
+    /// Returns whether the state directory can store log lines. A disk that does not respond cannot.
+    async fn has_space(&self) -> bool {
+        let dir = self.dir.clone();
+        let checked = tokio::task::spawn_blocking(move || crate::run::state::has_space(&dir));
+        matches!(timeout(self.times.peer(), checked).await, Ok(Ok(true)))
     }
 
     /// Renews the lease until it is lost.

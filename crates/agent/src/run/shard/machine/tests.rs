@@ -236,3 +236,14 @@ fn standby_is_missing_after_thirty_leases_with_the_database() {
     script.run(903..=1000, renew(false));
     assert_eq!(script.machine.is_standby_missing(), Some(false));
 }
+
+#[test]
+fn standby_with_a_full_disk_leaves_a_free_lease_to_others_for_one_lease() {
+    let mut script = Script::standby();
+    let mut acquires = |second, is_held| {
+        let now = script.at(second);
+        script.poll(second, is_held) && !script.machine.defers(now)
+    };
+    // Another agent takes over at 5, and stops at 8.
+    assert_eq!((0..30).find(|second| acquires(*second, (5..8).contains(second))), Some(17));
+}
