@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::logs::fleet;
 use crate::metrics::cloudwatch::CLOUDWATCH;
 use crate::metrics::otlp::OTLP;
+use crate::metrics::webhook::WEBHOOK;
 use crate::report::{count, rounded, row, table};
 use crate::{metrics, setting};
 
@@ -20,7 +21,13 @@ pub(crate) async fn compare() {
     let name = format!("CloudWatch Logs, {} nodes", fleet::NODES);
     row(&[&name, &rounded(fleet::rate(Duration::ZERO).await), &rounded(fleet::rate(delay()).await)]);
     let clusters = setting("BENCH_CLUSTERS").unwrap_or(1_000);
-    for (name, destination) in [("CloudWatch metrics", CLOUDWATCH), ("OTLP metrics", OTLP)] {
+    // The webhook sends one request at a time.
+    let workloads = [
+        ("CloudWatch metrics", CLOUDWATCH, clusters),
+        ("OTLP metrics", OTLP, clusters),
+        ("Webhook metrics", WEBHOOK, clusters.min(100)),
+    ];
+    for (name, destination, clusters) in workloads {
         let floor = metrics::rate(clusters, destination, Duration::ZERO).await;
         let rate = metrics::rate(clusters, destination, delay()).await;
         row(&[&format!("{name}, {} clusters", count(clusters)), &rounded(floor), &rounded(rate)]);

@@ -10,6 +10,7 @@ pub(crate) mod home_page;
 mod nodes;
 pub(crate) mod otlp;
 pub(crate) mod shards;
+pub(crate) mod webhook;
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -93,9 +94,9 @@ pub(crate) async fn rate(clusters: usize, destination: Destination, delay: Durat
 }
 
 fn config(clusters: &[Cluster], destination: Destination, collector: &Collector) -> String {
-    let (settings, endpoint) = (destination.settings, collector.address());
+    let (settings, key, endpoint) = (destination.settings, destination.address_key, collector.address());
     let mut config =
-        format!("[[integration]]\nname = 'metrics'\n{settings}\nsource = 'metrics'\nendpoint = 'http://{endpoint}'\n");
+        format!("[[integration]]\nname = 'metrics'\n{settings}\nsource = 'metrics'\n{key} = 'http://{endpoint}'\n");
     if destination.is_essential {
         config.push_str("metrics = 'essential'\n");
     }

@@ -17,8 +17,14 @@ const ACCEPTED: &[u8] = b"HTTP/1.1 200 X\r\ncontent-type: application/cbor\r\nsm
       x-amzn-requestid: 1\r\ncontent-length: 1\r\n\r\n\xa0";
 
 /// The sink waits up to a minute for 10,000 samples, so fewer clusters fill too few batches for a measurement.
-pub(crate) const CLOUDWATCH: Destination =
-    Destination { name: "CloudWatch", settings: SETTINGS, is_essential: false, min_clusters: 100, receive };
+pub(crate) const CLOUDWATCH: Destination = Destination {
+    name: "CloudWatch",
+    settings: SETTINGS,
+    address_key: "endpoint",
+    is_essential: false,
+    min_clusters: 100,
+    receive,
+};
 pub(super) const ESSENTIAL: Destination =
     Destination { name: "CloudWatch (essential metrics)", is_essential: true, min_clusters: 1_000, ..CLOUDWATCH };
 

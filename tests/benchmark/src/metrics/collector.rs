@@ -13,6 +13,8 @@ pub(crate) struct Destination {
     pub(super) name: &'static str,
     /// The keys of its integration, without the endpoint.
     pub(crate) settings: &'static str,
+    /// The key for the endpoint.
+    pub(super) address_key: &'static str,
     pub(super) is_essential: bool,
     pub(super) min_clusters: usize,
     /// Counts the samples and nodes of a request.

@@ -14,8 +14,14 @@ const GAUGE: usize = 5;
 const SUM: usize = 7;
 const DATA_POINT: usize = 1;
 
-pub(crate) const OTLP: Destination =
-    Destination { name: "OTLP", settings: "sink = 'otlp'", is_essential: false, min_clusters: 1, receive };
+pub(crate) const OTLP: Destination = Destination {
+    name: "OTLP",
+    settings: "sink = 'otlp'",
+    address_key: "endpoint",
+    is_essential: false,
+    min_clusters: 1,
+    receive,
+};
 
 fn receive(request: &Message, received: &mut Received) -> Response {
     for resource_metrics in fields(&request.body, RESOURCE_METRICS) {
