@@ -100,7 +100,7 @@
 //! | key | value |
 //! |---|---|
 //! | `state_dir` | folder for events and state; default `"tidegate-state"` next to the file; `""` keeps them in memory |
-//! | `bulk_size` | maximum size of stored logs and metrics, default `"1GiB"`; above it, the oldest are dropped |
+//! | `bulk_size` | maximum size of stored logs and metrics, default `"1GiB"`; above it, the oldest waiting ones are dropped, samples first |
 //! | `[status]` | `listen`: address of the HTTP server, such as `"127.0.0.1:2115"`, default: no server; `token` for its status page, default: only this machine can use it; `read_token` for read-only access; `users` and `user_header` for names; `external_url`; `tls_certificate` and `tls_key` for HTTPS |
 //! | `[[check]]` | `name`, and one of `http`, `tcp`, `certificate` and `heartbeat`; needs the feature `source-checks` |
 //! | `[intake]` | `token`: bearer token for posting notifications to that server; default: only this machine can post |

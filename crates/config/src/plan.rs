@@ -85,7 +85,7 @@ impl Storage {
         self.dir.as_deref()
     }
 
-    /// Returns the maximum size of the bulk log in bytes, `bulk_size`. A full bulk log drops the oldest logs and metrics.
+    /// Returns the maximum size of the bulk log in bytes, `bulk_size`. A full bulk log drops the oldest waiting logs and metrics.
     pub fn bulk_bytes(&self) -> u64 {
         self.bulk_bytes
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// | `linger` | from the sink | how long a batch of logs or metrics waits for more |
 /// | `backoff` | about 1 s for 30 s, then up to 30 s | the wait after a failure; see [`with_backoff`](Self::with_backoff) |
 /// | `delivery_timeout` | 2 min | time limit for one call of the sink |
-/// | `max_age` | 24 h | how long logs and metrics are retried |
+/// | `max_age` | 24 h | how long metrics are retried; logs have no age limit by default |
 /// | `window_bytes` | 64 MiB | memory for waiting issues and notifications |
 /// | `new_issues_per_minute` | no limit | further new issues are listed in one issue |
 /// | `buffer_bytes` | 8 MiB | memory for waiting logs and metrics |
@@ -22,6 +22,8 @@ pub struct Policy {
     pub(crate) has_quick_retries: bool,
     pub(crate) delivery_timeout: Duration,
     pub(crate) max_age: Duration,
+    /// Whether `max_age` applies to log lines too.
+    pub(crate) limits_lines: bool,
     pub(crate) window_bytes: usize,
     pub(crate) buffer_bytes: usize,
     pub(crate) new_issues_per_minute: Option<usize>,
@@ -37,6 +39,7 @@ impl Default for Policy {
             has_quick_retries: true,
             delivery_timeout: Duration::from_mins(2),
             max_age: Duration::from_hours(24),
+            limits_lines: false,
             window_bytes: 64 * 1024 * 1024,
             buffer_bytes: 8 * 1024 * 1024,
             new_issues_per_minute: None,
@@ -92,9 +95,10 @@ impl Policy {
         self.delivery_timeout
     }
 
-    /// Sets how long logs and metrics are retried. Older ones are dropped and counted.
+    /// Sets how long logs and metrics are retried. Older ones are dropped and counted. By default, metrics are retried for
+    /// 24 hours, and logs until the store is full.
     pub fn with_max_age(mut self, age: Duration) -> Self {
-        self.max_age = age;
+        (self.max_age, self.limits_lines) = (age, true);
         self
     }
 

@@ -4,6 +4,7 @@ use tidegate_event::{
     Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Sample, Severity,
 };
 use tidegate_sink::EventKinds;
+use tidegate_store::BulkKind;
 
 use crate::{ISSUE_DIGEST, MetricSelection, Policy, Route, RouteSettings, failed_integration, integration_of_group};
 
@@ -207,6 +208,16 @@ impl Subscription {
     /// Returns whether the integration of this subscription selects `event` as the first of its episode.
     pub(crate) fn takes(&self, integration: &str, event: &Event) -> bool {
         self.kinds.contains(event.kind()) && self.refusal(integration, event).is_none()
+    }
+
+    /// Returns the events of the bulk log that the integration of this subscription selects.
+    pub(crate) fn bulk_selection(&self, integration: &Name) -> tidegate_store::Selection {
+        let kinds = [(EventKind::Log, BulkKind::Lines), (EventKind::Metric, BulkKind::Samples)];
+        let kinds = kinds.into_iter().filter(|(kind, _)| self.kinds.contains(*kind)).map(|(_, kind)| kind).collect();
+        let clusters = (!self.has_all_clusters()).then(|| self.clusters.iter().cloned().collect());
+        // Routes apply only to issues and notifications.
+        let (filter, integration) = (Self { routes: Vec::new(), ..self.clone() }, integration.clone());
+        tidegate_store::Selection::new(kinds, clusters, move |event| filter.takes(&integration, event))
     }
 
     /// Returns the reason why an event of a subscribed kind is filtered out.

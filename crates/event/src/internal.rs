@@ -17,6 +17,7 @@ pub use crate::kind::{
 pub use crate::label_details::label_details;
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
+pub use crate::loss::LossReport;
 pub use crate::machine::system;
 pub use crate::node_name::{NodeAgent, Pod, has_port, host, is_name_of, is_same_node, may_be_same_node, short_host};
 pub use crate::onset::Onset;

@@ -164,6 +164,7 @@ const KINDS: &[Kind] = &[
     Kind::new(SETTING_UNUSABLE, "Unusable setting of").rated(&[Warning, Error, Critical]),
     Kind::reserved("sink-unavailable", "Failed deliveries to integration")
         .rated(&[Error, Critical])
+        .sometimes(Warning)
         .about(Part::Integration),
     Kind::reserved("source-unavailable", "Failure of source").rated(&[Error]).sometimes(Critical),
     Kind::reserved("standby-missing", "Missing standby of shard"),

@@ -59,6 +59,7 @@ mod labels;
 mod level_names;
 mod link;
 mod log;
+mod loss;
 mod machine;
 mod nearest;
 mod node_name;

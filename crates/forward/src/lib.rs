@@ -13,6 +13,7 @@ mod nodes;
 mod positions;
 mod reporter;
 mod sink;
+mod state;
 #[cfg(test)]
 mod tests;
 mod volumes;

@@ -18,7 +18,7 @@ pub(crate) const MAX_POSITIONS: usize = 2000;
 /// The positions, by the [`key`] of the sender's log and node.
 ///
 /// Up to version 0.1.5, the key was the identity of the log. Each node of that log starts at such a position.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Positions(BTreeMap<u64, Position>);
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -51,6 +51,11 @@ impl Positions {
         {
             self.0.remove(&log);
         }
+    }
+
+    /// Returns whether each sender has reached its position in `other`.
+    pub(crate) fn have_reached(&self, other: &Self) -> bool {
+        other.0.iter().all(|(key, other)| self.0.get(key).is_some_and(|own| own.next >= other.next))
     }
 
     /// Resets the position in a log that was restored from a backup. Such a log has a new pulse at an old position.

@@ -13,7 +13,7 @@ use tidegate_base::{Clock, SystemClock, pod};
 use tidegate_event::internal::Audience;
 use tidegate_event::{Cursor, Event, Resource, Signal};
 use tidegate_sink::Sink;
-use tidegate_source::{Intake, Source, SourceError};
+use tidegate_source::{Intake, MetricDemand, Source, SourceError};
 use tokio::sync::broadcast;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
@@ -183,7 +183,16 @@ impl<S: Source> Source for Watched<S> {
     }
 
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
-        let opened = self.source.open(from).await;
+        self.open_at(from, None, MetricDemand::default()).await
+    }
+
+    async fn open_at(
+        &self,
+        from: Option<Cursor>,
+        ahead: Option<Cursor>,
+        _: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let opened = self.source.open_at(from, ahead, MetricDemand::default()).await;
         self.state.set_error(opened.as_ref().err());
         let (state, clock) = (Arc::clone(&self.state), Arc::clone(&self.clock));
         let (live, has_local_samples) = (self.live.clone(), self.has_local_samples);

@@ -16,7 +16,9 @@ use tidegate_base::{Clock, Secret, SystemClock};
 use tidegate_delivery::log_position;
 use tidegate_event::{EventKind, Name};
 use tidegate_http::{Call, HttpTransport, Transport, Verdict, failure, rejection, reveal, tls};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Registration, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{
+    BulkNote, Delivery, Outcome, Probe, Profile, Reason, Registration, Sink, SinkError, SinkErrorKind,
+};
 
 use crate::wire::{Batch, Item, MAX_BYTES, MAX_ITEMS, PATH, Pulse, is_measurement};
 
@@ -83,7 +85,8 @@ impl Forwarder {
             .with_kinds([EventKind::Log, EventKind::Metric].into())
             .with_batch(MAX_ITEMS)
             .with_batch_bytes(BATCH_BYTES)
-            .with_deduplication();
+            .with_deduplication()
+            .for_central_agent();
         let (transport, clock) = (Box::new(transport), Arc::new(SystemClock::new()));
         Ok(Self { profile, urls, current: AtomicUsize::new(0), clusters: Mutex::default(), token, transport, clock })
     }
@@ -101,6 +104,8 @@ impl Forwarder {
         for index in (first..self.urls.len()).chain(0..first) {
             match self.post(&self.urls[index], batch).await {
                 Ok(outcome) => return Ok(outcome),
+                // All URLs lead to the same active agent.
+                Err(error) if error.receipt().is_some() => return Err(error),
                 Err(error) => errors.push(error),
             }
             self.current.store((index + 1) % self.urls.len(), Ordering::Relaxed);
@@ -110,7 +115,8 @@ impl Forwarder {
     }
 
     async fn post(&self, url: &str, batch: &[Delivery]) -> Result<Outcome, SinkError> {
-        let body = self.body(batch)?;
+        let is_ahead = BulkNote::of_batch(batch) == Some(BulkNote::Ahead);
+        let body = self.body(batch, is_ahead)?;
         if body.len() > MAX_BYTES {
             return Ok(Outcome::Rejected(Reason::new("the event is larger than 8 MiB")));
         }
@@ -119,6 +125,8 @@ impl Forwarder {
         let request = call.with_body(body).with_optional_body().build()?;
         let response = self.transport.send(request).await?;
         let kind = match (response.status(), Verdict::of(response.status())) {
+            (StatusCode::ACCEPTED, _) if is_ahead => return Err(unsaved(&BulkNote::Ready)),
+            (StatusCode::INSUFFICIENT_STORAGE, _) => return Err(unsaved(&BulkNote::Seen)),
             (StatusCode::ACCEPTED, _) => return Ok(Outcome::Accepted(None)),
             (StatusCode::UNPROCESSABLE_ENTITY, _) => {
                 return Ok(Outcome::Rejected(rejection("the central agent rejected the batch", &response, &[&token])));
@@ -134,7 +142,7 @@ impl Forwarder {
         })
     }
 
-    fn body(&self, batch: &[Delivery]) -> Result<Bytes, SinkError> {
+    fn body(&self, batch: &[Delivery], is_ahead: bool) -> Result<Bytes, SinkError> {
         let items = batch.iter().map(|one| Item { position: log_position(one), event: &*one.event });
         let items: Vec<_> = items.filter(|item| item.position.is_none() || !is_measurement(item.event)).collect();
         let pulses = items.iter().filter(|item| item.position.is_none()).filter_map(|item| Pulse::of(item.event));
@@ -143,10 +151,21 @@ impl Forwarder {
             clusters.extend(pulses.map(|pulse| pulse.node.cluster));
             clusters.clone()
         };
-        let body = serde_json::to_vec(&Batch { sent_at: self.clock.system_time(), clusters, items });
+        let (items, ahead) = if is_ahead { (Vec::new(), items) } else { (items, Vec::new()) };
+        let body =
+            serde_json::to_vec(&Batch { sent_at: self.clock.system_time(), clusters, items, ahead: Some(ahead) });
         let invalid = |error| SinkError::new(SinkErrorKind::Misconfigured, "cannot write the batch").with_source(error);
         body.map(Bytes::from).map_err(invalid)
     }
+}
+
+/// Returns the error with which the lane keeps a batch that the central agent has only passed to its detectors.
+fn unsaved(note: &BulkNote) -> SinkError {
+    let error = SinkError::new(
+        SinkErrorKind::Unavailable,
+        "the central agent could not save the lines; they wait on this node",
+    );
+    note.to_receipt().into_iter().fold(error, SinkError::with_receipt)
 }
 
 #[async_trait]

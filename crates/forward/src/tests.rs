@@ -72,8 +72,13 @@ impl Central {
 
     fn body(&self, log: u64, first: u64, events: Vec<Event>) -> Vec<u8> {
         let items = events.into_iter().zip(first..).map(|(event, at)| Item { position: Some((log, at)), event });
-        serde_json::to_vec(&Batch { sent_at: self.clock.now(), clusters: [].into(), items: items.collect() })
-            .expect("JSON")
+        serde_json::to_vec(&Batch {
+            sent_at: self.clock.now(),
+            clusters: [].into(),
+            items: items.collect(),
+            ahead: Some(Vec::new()),
+        })
+        .expect("JSON")
     }
 
     async fn send(&mut self, log: u64, first: u64, events: Vec<Event>) -> Vec<Signal> {
@@ -257,8 +262,13 @@ async fn senders_and_nodes_are_bounded() {
     for round in 0..4 {
         let item = |log: u64| Item { position: Some((log, 0)), event: central.pulse(&log.to_string(), None) };
         let items = (round * 600..(round + 1) * 600).map(item).collect();
-        let body =
-            serde_json::to_vec(&Batch { sent_at: central.clock.now(), clusters: [].into(), items }).expect("JSON");
+        let body = serde_json::to_vec(&Batch {
+            sent_at: central.clock.now(),
+            clusters: [].into(),
+            items,
+            ahead: Some(Vec::new()),
+        })
+        .expect("JSON");
         let agents = central.agents.clone();
         assert_eq!(tokio::join!(agents.submit(&body), central.save()).0, Ok(()));
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{LOGS_READABLE, SUPPLY};
+use tidegate_event::internal::{LOGS_READABLE, LossReport, SUPPLY};
 use tidegate_event::{Event, Labels, Name, Resource, Sample, Signal, text, time};
 
 use crate::volumes::VolumeList;
@@ -36,25 +36,47 @@ pub(crate) struct Batch<E = Event> {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) clusters: BTreeSet<Option<Name>>,
     pub(crate) items: Vec<Item<E>>,
+    /// Items that follow unsaved ones, instead of `items`. Version 0.1.7 ignores them, and so does not save them out of order.
+    /// Its node agents send no such list, and cannot repeat lines.
+    #[serde(default = "Option::default")]
+    pub(crate) ahead: Option<Vec<Item<E>>>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Item<E = Event> {
     /// The identity of the node's log, and the position in it; `None` for a live sample and for a replay.
     pub(crate) position: Option<(u64, u64)>,
     pub(crate) event: E,
 }
 
+/// The state of the node agent that has sent a batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sender {
+    InOrder,
+    /// It has kept earlier lines that are not saved.
+    Ahead,
+    /// Version 0.1.7 sends its next lines only after a confirmation.
+    NeedsConfirmation,
+}
+
 impl Batch {
-    pub(crate) fn parse(body: &[u8]) -> Result<Self, String> {
+    pub(crate) fn parse(body: &[u8]) -> Result<(Self, Sender), String> {
         let invalid = |error: serde_json::Error| format!("invalid batch: {}", text::line(&error.to_string(), MAX_TEXT));
-        let batch: Self = serde_json::from_slice(body).map_err(invalid)?;
+        let mut batch: Self = serde_json::from_slice(body).map_err(invalid)?;
+        let sender = match batch.ahead.take() {
+            None => Sender::NeedsConfirmation,
+            Some(ahead) if ahead.is_empty() => Sender::InOrder,
+            Some(ahead) => {
+                batch.items.extend(ahead);
+                Sender::Ahead
+            }
+        };
         if batch.items.len() > MAX_ITEMS {
             return Err(format!("the batch has {} events; the maximum is {MAX_ITEMS}", batch.items.len()));
         }
         match batch.items.iter().find(|item| !matches!(item.event, Event::Log(_) | Event::Metric(_))) {
             Some(item) => Err(format!("the batch has the type `{}`; valid: log, metric", item.event.kind())),
-            None => Ok(batch),
+            None => Ok((batch, sender)),
         }
     }
 
@@ -88,7 +110,8 @@ impl Batch {
 
     /// Returns whether the batch has only samples without a position. The node does not repeat those.
     pub(crate) fn is_live(&self) -> bool {
-        self.items.iter().all(|item| item.position.is_none() && matches!(item.event, Event::Metric(_)))
+        let is_live = |event: &Event| matches!(event, Event::Metric(_)) && !is_report_of_lost_lines(event);
+        self.items.iter().all(|item| item.position.is_none() && is_live(&item.event))
     }
 }
 
@@ -166,6 +189,11 @@ pub(crate) fn is_measurement(event: &Event) -> bool {
     matches!(event, Event::Metric(sample) if ![PULSE, GAP, LOGS_READABLE, SUPPLY].contains(&&*sample.name))
 }
 
+/// Returns whether the event reports lost lines. It has no position, but travels with the lines, and counts at any age.
+pub(crate) fn is_report_of_lost_lines(event: &Event) -> bool {
+    matches!(event, Event::Metric(sample) if matches!(LossReport::of(sample), Some(LossReport::Lines { .. })))
+}
+
 fn named<'a>(event: &'a Event, name: &str) -> Option<&'a Sample> {
     match event {
         Event::Metric(sample) if *sample.name == *name => Some(sample),
@@ -187,7 +215,8 @@ mod tests {
                 Item { position: Some((1, 1)), event: record.into() }
             };
             let clusters = configured.iter().map(|name| Some((*name).into())).collect();
-            let mut batch = Batch { sent_at: DateTime::UNIX_EPOCH, clusters, items: lines.iter().map(line).collect() };
+            let mut batch =
+                Batch { sent_at: DateTime::UNIX_EPOCH, clusters, items: lines.iter().map(line).collect(), ahead: None };
             batch.limit_to("own").ok()?;
             Some(batch.items.iter().filter(|item| item.event.resource().cluster.as_deref() == Some("own")).count())
         };

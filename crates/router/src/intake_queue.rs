@@ -1,12 +1,13 @@
 use std::sync::Arc;
 
 use tidegate_detect::Condition;
-use tidegate_event::{Cursor, IssueKey, Signal};
+use tidegate_event::{IssueKey, Signal};
 use tidegate_source::{Ack, Intake, SourceError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 use crate::Alert;
 use crate::engine::{Refusal, alert_size};
+use crate::source_task::Resume;
 
 /// The most waiting inputs. A source that submits more waits.
 pub(crate) const INPUTS: usize = 256;
@@ -31,7 +32,7 @@ pub(crate) enum Input {
     },
     /// A source was closed because of an error, or because all its resources are retired. The answer is the position at
     /// which to open it again.
-    Closed { source: usize, error: Option<SourceError>, resume: oneshot::Sender<Option<Cursor>> },
+    Closed { source: usize, error: Option<SourceError>, resume: oneshot::Sender<Resume> },
     /// A source was opened.
     Up { source: usize },
     /// A source has ended by itself.

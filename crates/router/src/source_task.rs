@@ -19,6 +19,14 @@ const OPENING: Duration = Duration::from_mins(1);
 /// every second.
 const STEADY: Duration = Duration::from_mins(1);
 
+/// The positions at which a source is opened.
+#[derive(Debug, Default)]
+pub(crate) struct Resume {
+    pub(crate) cursor: Option<Cursor>,
+    /// The position of the detectors, if the source has read ahead for them.
+    pub(crate) ahead: Option<Cursor>,
+}
+
 /// Keeps a source open and submits its intakes, until the source ends or the router stops. The source is closed while all
 /// its resources are retired.
 pub(crate) struct SourceTask {
@@ -33,11 +41,11 @@ pub(crate) struct SourceTask {
 }
 
 impl SourceTask {
-    pub(crate) async fn run(mut self, mut cursor: Option<Cursor>) {
+    pub(crate) async fn run(mut self, mut from: Resume) {
         let mut failures: u32 = 0;
         // The engine keeps the other end.
         while self.resting.wait_for(|resting| !*resting).await.is_ok() {
-            let flow = guarded("source", &self.name.clone(), self.flow(cursor, &mut failures)).await;
+            let flow = guarded("source", &self.name.clone(), self.flow(from, &mut failures)).await;
             // After a panic, the source is opened again.
             let Ok(error) = flow.unwrap_or_else(|panic| Ok(Some(unreachable(panic)))) else { return };
             let has_failed = error.is_some();
@@ -46,8 +54,8 @@ impl SourceTask {
                 return;
             }
             // The answer comes after all earlier intakes, so that no event is read twice.
-            let Ok(from) = resumed.await else { return };
-            cursor = from;
+            let Ok(next) = resumed.await else { return };
+            from = next;
             failures = if has_failed { failures.saturating_add(1) } else { 0 };
             if has_failed {
                 tokio::time::sleep(backoff(failures, &mut self.random)).await;
@@ -56,8 +64,9 @@ impl SourceTask {
     }
 
     /// Opens the source and submits its intakes. Returns the error that closed it; `None` if its resources are retired.
-    async fn flow(&mut self, cursor: Option<Cursor>, failures: &mut u32) -> Result<Option<SourceError>, Gone> {
-        let mut stream = match timeout(OPENING, self.source.open_with_demand(cursor, self.demand.clone())).await {
+    async fn flow(&mut self, from: Resume, failures: &mut u32) -> Result<Option<SourceError>, Gone> {
+        let mut stream = match timeout(OPENING, self.source.open_at(from.cursor, from.ahead, self.demand.clone())).await
+        {
             Ok(Ok(stream)) => stream,
             Ok(Err(error)) => return Ok(Some(error)),
             Err(_) => {

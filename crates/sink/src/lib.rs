@@ -89,6 +89,7 @@
 //! - The crate `tidegate-chat` is better for a chat: it formats, posts and edits the messages.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod bulk_note;
 mod delivery;
 mod error;
 mod event_kinds;
@@ -104,6 +105,8 @@ mod send;
 mod setup;
 mod sink;
 
+#[doc(hidden)]
+pub use bulk_note::BulkNote;
 pub use delivery::{Delivery, DeliveryId, DeliveryNamespace, Receipt, ReceiptError};
 pub use error::{SinkError, SinkErrorKind};
 pub use event_kinds::EventKinds;

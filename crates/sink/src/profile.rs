@@ -49,6 +49,8 @@ pub struct Profile {
     has_exact_rejections: bool,
     has_strict_order: bool,
     early_batch: Option<usize>,
+    largest_batch: (usize, usize),
+    forwards: bool,
     series_price: Option<Box<SeriesPrice>>,
 }
 
@@ -92,6 +94,8 @@ impl Profile {
             has_exact_rejections: false,
             has_strict_order: false,
             early_batch: None,
+            largest_batch: (0, 0),
+            forwards: false,
             series_price: None,
         }
     }
@@ -363,6 +367,32 @@ impl Profile {
     #[doc(hidden)]
     pub fn early_batch(&self) -> usize {
         self.early_batch.unwrap_or(self.batch).min(self.batch)
+    }
+
+    /// Lets batches of logs and metrics grow up to this number of events and bytes while the sink falls behind.
+    #[doc(hidden)]
+    pub fn with_largest_batch(mut self, events: usize, bytes: usize) -> Self {
+        self.largest_batch = (events, bytes);
+        self
+    }
+
+    /// Returns the events and bytes up to which a batch can grow.
+    #[doc(hidden)]
+    pub fn largest_batch(&self) -> (usize, usize) {
+        (self.largest_batch.0.max(self.batch), self.largest_batch.1.max(self.batch_bytes))
+    }
+
+    /// Declares that the service is a central agent. It receives reports about lost lines, and can ask for a repetition.
+    #[doc(hidden)]
+    pub fn for_central_agent(mut self) -> Self {
+        self.forwards = true;
+        self
+    }
+
+    /// Returns whether the service [is a central agent](Self::for_central_agent).
+    #[doc(hidden)]
+    pub fn forwards(&self) -> bool {
+        self.forwards
     }
 
     /// Returns the approximate maximum size of a batch.

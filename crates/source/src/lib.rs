@@ -77,6 +77,8 @@ mod inspection;
 mod source;
 
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
+#[doc(hidden)]
+pub use ack::{LineUse, Progress};
 pub use demand::MetricDemand;
 pub use error::{SourceError, SourceErrorKind};
 pub use inspection::Inspection;

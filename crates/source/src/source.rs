@@ -103,6 +103,18 @@ pub trait Source: Send + Sync {
         self.open(from).await
     }
 
+    /// Like [`open_with_demand`](Self::open_with_demand), with the position up to which the detectors have
+    /// [read ahead](crate::LineUse::Detect).
+    #[doc(hidden)]
+    async fn open_at(
+        &self,
+        from: Option<Cursor>,
+        _ahead: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        self.open_with_demand(from, demand).await
+    }
+
     /// Returns how often it polls, so that the router can report polls that its own machine delays.
     #[doc(hidden)]
     fn regular_polls(&self) -> PollIntervals {
@@ -138,6 +150,15 @@ impl<T: Source + ?Sized> Source for Box<T> {
         (**self).open_with_demand(from, demand).await
     }
 
+    async fn open_at(
+        &self,
+        from: Option<Cursor>,
+        ahead: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        (**self).open_at(from, ahead, demand).await
+    }
+
     fn regular_polls(&self) -> PollIntervals {
         (**self).regular_polls()
     }
@@ -159,6 +180,15 @@ impl<T: Source + ?Sized> Source for Arc<T> {
         demand: MetricDemand,
     ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         (**self).open_with_demand(from, demand).await
+    }
+
+    async fn open_at(
+        &self,
+        from: Option<Cursor>,
+        ahead: Option<Cursor>,
+        demand: MetricDemand,
+    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        (**self).open_at(from, ahead, demand).await
     }
 
     fn regular_polls(&self) -> PollIntervals {

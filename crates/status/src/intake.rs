@@ -125,8 +125,9 @@ impl Intake {
             "`{kind}` stops the monitoring of a cluster; post it as root, as the agent's user, or with a bearer token that gives \
              full access to the status page"
         );
-        tracing::warn!(reason, "a notification was refused");
-        Err(Refusal::new(StatusCode::FORBIDDEN, reason))
+        let refusal = Refusal::new(StatusCode::FORBIDDEN, reason);
+        self.gate.warn(head, &refusal);
+        Err(refusal)
     }
 
     /// Publishes the notifications that the router has not stored before, or that had no recipient. Returns a verdict for each.

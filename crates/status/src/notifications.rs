@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use futures::TryFutureExt as _;
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
 
@@ -29,6 +29,8 @@ pub enum BatchError {
     Invalid(String),
     /// The token belongs to another cluster.
     OtherCluster(String),
+    /// The batch is not durable, so the node must keep it. It should send its later lines meanwhile, for the detectors.
+    Unsaved,
 }
 
 /// Settings of the notifications API, for [`Status::with_notifications`](crate::Status::with_notifications).
@@ -77,7 +79,10 @@ impl Notifications {
     where
         F: Future<Output = Result<bool, String>> + Send + 'static,
     {
-        let submit: Submit = Arc::new(move |body, _| Box::pin(submit(body).map_err(BatchError::Invalid)));
+        let verdict = |result: Result<bool, String>| {
+            result.map_err(BatchError::Invalid)?.then_some(true).ok_or(BatchError::Unsaved)
+        };
+        let submit: Submit = Arc::new(move |body, _| Box::pin(submit(body).map(verdict)));
         self.node_agents = Some(NodeAgents { token, has_cluster_tokens: false, submit });
         self
     }

@@ -72,7 +72,7 @@ pub(crate) async fn run(args: SimulateArgs, context: &Context) -> Result<String,
     let counter = Counter::new();
     let end = match args.scenario {
         Simulation::Cluster(scenario) => play_cluster(scenario, &args, &counter, context, &mut stop).await?,
-        Simulation::Fault(fault) => play_fault(fault, &args, &counter, context, &mut stop).await?,
+        Simulation::Fault(fault) => Box::pin(play_fault(fault, &args, &counter, context, &mut stop)).await?,
     };
     result(&end, &counter, args.recording.is_some())
 }

@@ -277,6 +277,7 @@ fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications 
                 Ok(()) => Ok(true),
                 Err(SubmitError::Invalid(reason)) => Err(BatchError::Invalid(reason)),
                 Err(SubmitError::OtherCluster(reason)) => Err(BatchError::OtherCluster(reason)),
+                Err(SubmitError::Unsaved) => Err(BatchError::Unsaved),
                 Err(_) => Ok(false),
             }
         }

@@ -7,9 +7,14 @@
 //! A lane with ordered data runs one call at a time. The sink sends the requests of that call in parallel, one for each log
 //! stream or OTLP resource. If one fails, `Profile::with_strict_order` makes the later events of the same nodes wait for its
 //! retry.
+//!
+//! A central agent that cannot save lines still needs the later ones for its detectors. The lane of a node agent then sends ahead
+//! of its cursor, and returns to it once the central agent can save again.
 
 mod call_sequence;
+mod growth;
 mod ids;
+mod losses;
 mod order;
 mod queue;
 mod rejections;
@@ -24,9 +29,11 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, EventKind, Name};
 use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
-use tidegate_store::{Change, EventBatch, Position};
+use tidegate_store::{Change, EventBatch, Position, Selection};
 
+use self::growth::Growth;
 pub use self::ids::log_position;
+use self::losses::Losses;
 use self::order::HeldStreams;
 use self::queue::Queue;
 use self::rejections::Search;
@@ -58,6 +65,7 @@ pub struct BatchLane {
     started_at: Option<DateTime<Utc>>,
     ids: DeliveryNamespace,
     subscription: Subscription,
+    selection: Arc<Selection>,
     profile: Profile,
     policy: Policy,
 
@@ -73,7 +81,12 @@ pub struct BatchLane {
     position: Position,
     /// The end of the log at the start. Events before it may have been sent before.
     attempted_to: Position,
+    unsaved: Option<Unsaved>,
     lost: u64,
+    losses: Losses,
+    /// The number of accepted events that the service has discarded, and its last reason.
+    discarded: (u64, String),
+    growth: Growth,
     flushing: bool,
     /// Set after a whole batch failed, so that later events do not overtake it.
     held_until: Option<DateTime<Utc>>,
@@ -92,6 +105,16 @@ pub struct BatchLane {
     limits_repeats: bool,
 }
 
+/// The events that the central agent has passed to its detectors, but has not saved.
+#[derive(Debug, Clone, Copy)]
+struct Unsaved {
+    from: Position,
+    events: usize,
+    since: DateTime<Utc>,
+    /// The timestamp of the first one.
+    oldest: Option<DateTime<Utc>>,
+}
+
 #[derive(Debug)]
 enum Saving {
     /// With their size.
@@ -108,13 +131,15 @@ impl BatchLane {
         policy: &Policy,
         position: Position,
     ) -> Self {
+        let subscription = subscription.limited_to(profile.kinds());
         Self {
+            selection: Arc::new(subscription.bulk_selection(&integration)),
             ids: DeliveryId::namespace(&integration),
             key: batch_key(&integration),
             log: None,
             started_at: None,
             integration,
-            subscription: subscription.limited_to(profile.kinds()),
+            subscription,
             profile: profile.clone(),
             policy: policy.clone(),
             queue: Queue::default(),
@@ -124,7 +149,11 @@ impl BatchLane {
             passed: 0,
             position,
             attempted_to: position,
+            unsaved: None,
             lost: 0,
+            losses: Losses::default(),
+            discarded: (0, String::new()),
+            growth: Growth::default(),
             flushing: false,
             held_until: None,
             held_streams: HeldStreams::default(),
@@ -171,6 +200,8 @@ impl BatchLane {
         self.profile = integration.profile().clone();
         self.policy = integration.policy().clone();
         self.subscription = integration.subscription().clone().limited_to(self.profile.kinds());
+        self.selection = Arc::new(self.subscription.bulk_selection(&self.integration));
+        self.growth = Growth::default();
     }
 
     /// Reads again from `first` on. Events that were delivered before get ids derived from `salt`. `end`: the end of the
@@ -179,6 +210,15 @@ impl BatchLane {
     pub fn rewind(&mut self, first: Position, end: Position, salt: u64) -> Change {
         let cursor = self.cursor();
         let until = self.rewound.map_or(cursor, |before| before.until.max(cursor));
+        self.read_again(first, end);
+        self.rewound = Some(Rewound { until, salt });
+        self.saving.take_if(|saving| matches!(saving, Saving::Cursor(_)));
+        self.durable = Some(first);
+        self.record(first)
+    }
+
+    /// Forgets the events in memory, and continues at `first`. The events before `end` may have been delivered.
+    fn read_again(&mut self, first: Position, end: Position) {
         // The results of running calls are ignored.
         self.tickets.values_mut().for_each(|batch| *batch = Queue::default());
         self.queue = Queue::default();
@@ -189,16 +229,14 @@ impl BatchLane {
         self.held_until = None;
         self.again = Again::default();
         self.search = Search::default();
-        self.rewound = Some(Rewound { until, salt });
-        self.saving.take_if(|saving| matches!(saving, Saving::Cursor(_)));
-        self.durable = Some(first);
-        self.record(first)
+        self.unsaved = None;
     }
 
     /// Reads the undelivered events again, so that a narrower filter applies to them. Returns the change that saves this.
     #[doc(hidden)]
     pub fn filter_again(&mut self) -> Change {
         let salt = self.rewound.map_or(0, |rewound| rewound.salt);
+        self.losses.forget_memory();
         self.rewind(self.cursor(), self.position.max(self.attempted_to), salt)
     }
 
@@ -206,6 +244,12 @@ impl BatchLane {
     #[doc(hidden)]
     pub fn takes(&self, event: &Event) -> bool {
         self.subscription.takes(&self.integration, event)
+    }
+
+    /// Returns the events that it needs from the bulk log.
+    #[doc(hidden)]
+    pub fn selection(&self) -> &Arc<Selection> {
+        &self.selection
     }
 
     /// Returns the metrics that it delivers, if any.
@@ -228,6 +272,9 @@ impl BatchLane {
 
     /// Adds consecutive events of the bulk log, the first at `position`. Ignores those that were offered before.
     pub fn offer_batch(&mut self, mut position: Position, mut batch: EventBatch, now: DateTime<Utc>) {
+        if self.profile.forwards() {
+            self.losses.node = batch.iter().next().map(|event| event.resource().clone());
+        }
         while !batch.is_empty() {
             let rewound = self.rewound.filter(|rewound| position < rewound.until);
             // The state of the events changes at each of these positions.
@@ -272,6 +319,7 @@ impl BatchLane {
     pub fn advance(&mut self, next: Position, lost: u64) {
         self.position = self.position.max(next);
         self.lost += lost;
+        self.losses.add_unreadable(lost);
     }
 
     /// Sends incomplete batches without waiting.
@@ -307,7 +355,7 @@ impl BatchLane {
 
     /// Returns the most events that a crash would repeat after the next batch.
     fn repeats(&self) -> u64 {
-        let last = self.queue.position(self.profile.batch() - 1);
+        let last = self.queue.position(self.growth.size(&self.profile).events - 1);
         let end = last.map_or(self.position, |last| last.after(1));
         self.durable.map_or(0, |durable| end.number().saturating_sub(durable.number()))
     }
@@ -348,7 +396,7 @@ impl BatchLane {
     #[doc(hidden)]
     pub fn cursor(&self) -> Position {
         let oldest = self.tickets.values().chain([&self.queue]).filter_map(Queue::front);
-        oldest.map(Run::first).min().unwrap_or(self.position)
+        oldest.map(Run::first).chain(self.unsaved.map(|unsaved| unsaved.from)).min().unwrap_or(self.position)
     }
 
     /// Records that the last save is durable.
@@ -382,14 +430,23 @@ impl BatchLane {
 
     /// Returns the number of unfinished events.
     pub fn waiting(&self) -> usize {
-        self.queue.len() + self.tickets.values().map(Queue::len).sum::<usize>()
+        let unsaved = self.unsaved.map_or(0, |unsaved| unsaved.events);
+        self.queue.len() + self.tickets.values().map(Queue::len).sum::<usize>() + unsaved
+    }
+
+    /// Returns since when the central agent cannot save its lines.
+    #[doc(hidden)]
+    pub fn unsaved_since(&self) -> Option<DateTime<Utc>> {
+        self.unsaved.map(|unsaved| unsaved.since)
     }
 
     /// Returns the timestamp of the first unfinished event. Replays and dead letters do not count, because they are old anyway.
     pub fn oldest_waiting(&self) -> Option<DateTime<Utc>> {
         let queues = self.tickets.values().chain([&self.queue]);
         let runs = queues.filter_map(|queue| queue.runs().find(|run| run.state.origin == Origin::Log));
-        runs.filter_map(|run| Some(run.events().iter().next()?.at())).min()
+        runs.filter_map(|run| Some(run.events().iter().next()?.at()))
+            .chain(self.unsaved.and_then(|unsaved| unsaved.oldest))
+            .min()
     }
 
     /// Returns the approximate size of the unfinished events in memory.
@@ -400,6 +457,12 @@ impl BatchLane {
     /// Returns the number of events that were dropped or never read. An upper bound.
     pub fn lost(&self) -> u64 {
         self.lost
+    }
+
+    /// Returns the number of accepted events that the service has discarded, and its last reason.
+    #[doc(hidden)]
+    pub fn discarded(&self) -> (u64, &str) {
+        (self.discarded.0, &self.discarded.1)
     }
 
     /// Returns the number of events that became dead letters.
@@ -433,7 +496,7 @@ impl BatchLane {
 
     /// Returns whether everything was delivered.
     pub fn is_flushed(&self) -> bool {
-        self.waiting() == 0
+        self.waiting() == 0 && self.unsaved.is_none()
     }
 
     /// Returns whether everything is saved.

@@ -56,7 +56,8 @@ async fn a_live_node_is_missing_only_while_its_lines_are_far_behind() {
     for (seconds, is_late) in [(0, false), (92, false), (1, true)] {
         let sent_at = central.clock.advance(seconds * SECOND);
         let items = vec![Item { position: None, event: central.pulse("a", None) }];
-        let body = serde_json::to_vec(&Batch { sent_at, clusters: [].into(), items }).expect("JSON");
+        let body =
+            serde_json::to_vec(&Batch { sent_at, clusters: [].into(), items, ahead: Some(Vec::new()) }).expect("JSON");
         let agents = central.agents.clone();
         let mut submitted = Box::pin(agents.submit(&body));
         while (&mut submitted).now_or_never().is_none() {

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_delivery::{Events, Notifications, Record};
 use tidegate_event::{Event, Name};
-use tidegate_store::{Change, Space, StoreError};
+use tidegate_store::{Change, LogReader, Position, Selection, Space, StoreError};
 
 use crate::RouterBuilder;
 
@@ -103,6 +103,14 @@ impl Additions {
     /// Returns whether an awaited integration reads the bulk log. Its filters are unknown, so all lines must stay.
     pub(super) fn needs_lines(&self) -> bool {
         self.awaited_readers > 0
+    }
+
+    /// Returns the awaited integrations that read the bulk log, as readers that wait for everything.
+    pub(super) fn awaited_readers(&self) -> impl Iterator<Item = LogReader> {
+        let names =
+            self.awaited.iter().filter(|(_, one)| one.has_lines).filter_map(|(key, _)| key.strip_prefix(INTEGRATIONS));
+        let (delivered, read) = (Position::START, Position::START);
+        names.map(move |name| LogReader { name: name.into(), selection: Selection::all(), delivered, read })
     }
 
     pub(super) fn awaited_sources(&self) -> impl Iterator<Item = Name> {

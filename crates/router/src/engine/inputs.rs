@@ -4,9 +4,9 @@ use std::borrow::Borrow;
 use std::sync::Arc;
 use std::vec;
 
-use tidegate_event::internal::is_only_for_detectors;
+use tidegate_event::internal::{LossReport, is_only_for_detectors};
 use tidegate_event::{ControlPlaneEvent, Event, Name, Notification, Sample, Signal};
-use tidegate_source::Intake;
+use tidegate_source::{Ack, Intake, LineUse};
 use tidegate_store::EventBatch;
 use tokio::sync::mpsc;
 
@@ -22,7 +22,8 @@ impl Engine {
         let mut lines = Lines::default();
         match input {
             Input::Intake { source, intake, room } => {
-                lines.permits.push(room);
+                let permits = if intake.ack.is_durable() { &mut lines.durable_permits } else { &mut lines.permits };
+                permits.push(room);
                 self.take_intake(source, intake, &mut lines);
             }
             Input::Issue { key, condition, ack } => {
@@ -44,7 +45,7 @@ impl Engine {
                     self.step(|engine| engine.sources.failed(source, &error, engine.clocks.machine.now()));
                 }
                 // The source task may have ended.
-                let _ = resume.send(self.sources.cursor(source));
+                let _ = resume.send(self.sources.positions_of(source));
             }
             Input::Up { source } => self.sources.opened(source, self.clocks.machine.now()),
             Input::Ended { source } => self.step(|engine| engine.sources.ended(source)),
@@ -65,13 +66,21 @@ impl Engine {
         self.take_intake(None, Intake::new(vec![signal]), &mut Lines::default());
     }
 
-    fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
+    fn take_intake(&mut self, source: Option<usize>, mut intake: Intake, lines: &mut Lines) {
+        let line_use = intake.ack.line_use();
+        if line_use == LineUse::Detect {
+            // Nothing is stored, so nothing waits.
+            std::mem::replace(&mut intake.ack, Ack::noop()).complete();
+            if let Some(source) = source {
+                self.step(|engine| engine.sources.advance_detectors(source, intake.cursor.take()));
+            }
+        }
         let subscribers = self.integrations.pace_setters(&intake);
         let name = self.sources.name(source);
         if let Some(source) = source {
             self.sources.note_poll(source, &intake.signals);
         }
-        lines.batches = EventBatch::divide(self.take_signals(intake.signals, &name));
+        lines.batches = EventBatch::divide(self.take_signals(intake.signals, &name, line_use));
         let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
         if !is_tracked && !lines.batches.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
             lines.batches.clear();
@@ -91,7 +100,7 @@ impl Engine {
     }
 
     /// Processes the signals of an intake. Returns the logs and metrics for the bulk log.
-    fn take_signals(&mut self, signals: Vec<Signal>, source: &Name) -> Vec<Arc<Event>> {
+    fn take_signals(&mut self, signals: Vec<Signal>, source: &Name, line_use: LineUse) -> Vec<Arc<Event>> {
         let now = self.clocks.machine.now();
         let mut lines = Vec::with_capacity(signals.len());
         let mut signals = signals.into_iter();
@@ -103,7 +112,7 @@ impl Engine {
             self.issues.update_coverage(source, next, now);
             let later = later.len();
             while signals.len() > later {
-                self.take_next(&mut signals, source, &mut lines);
+                self.take_next(&mut signals, source, line_use, &mut lines);
             }
             if signals.as_slice().is_empty() {
                 return lines;
@@ -112,8 +121,26 @@ impl Engine {
     }
 
     /// Processes the next signal, and those that belong to it.
-    fn take_next(&mut self, signals: &mut vec::IntoIter<Signal>, source: &Name, lines: &mut Vec<Arc<Event>>) {
-        let Some(mut signal) = signals.next() else { return };
+    fn take_next(
+        &mut self,
+        signals: &mut vec::IntoIter<Signal>,
+        source: &Name,
+        line_use: LineUse,
+        lines: &mut Vec<Arc<Event>>,
+    ) {
+        let mut signal = match (signals.next(), line_use) {
+            (None, _) => return,
+            (Some(Signal::Event(line @ Event::Log(_))), LineUse::Store) => return self.take_line(line, lines),
+            (Some(line @ Signal::Event(Event::Log(_))), LineUse::Detect) => {
+                return self.take_signal(line, source, &mut Vec::new());
+            }
+            (Some(signal), _) => signal,
+        };
+        if let Signal::Event(Event::Metric(sample)) = &signal
+            && let Some(report) = LossReport::of(sample)
+        {
+            return self.step(|engine| engine.log_losses.take(report, sample, engine.clocks.steady.now()));
+        }
         if let Signal::Event(Event::Notification(notification)) = &mut signal {
             let known = self.issues.latest().notifications;
             known.distinguish(notification);

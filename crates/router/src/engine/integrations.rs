@@ -42,6 +42,7 @@ use tokio::task::{JoinError, JoinSet};
 pub(super) use self::closing::Surroundings;
 pub(super) use self::commands::{NextSave, not_found};
 pub(super) use self::departure::FormerAlerts;
+pub(super) use self::drops::Drops;
 use self::links::Links;
 use self::open_issues::OpenIssues;
 use self::parties::{Parties, Party};
@@ -330,6 +331,7 @@ impl Integrations {
         let mut effects = Effects::default();
         self.all.wake_if(|party| {
             for state in party.states_mut() {
+                state.count_losses(&*self.stores.bulk, now);
                 state.skip_dropped(oldest, self.written_to);
                 let integration = state.integration.name();
                 state.issue.restore(|| issues.find_own(issue_key(integration)), now);

@@ -15,6 +15,7 @@
 //! - `Additions`: the names of the sources and integrations that the handle has added. After a restart, the engine keeps their
 //!   state, as in a takeover, until they are added again.
 //! - `Listeners`: the connections on which people respond to alerts.
+//! - `LogLosses`: the reports about log lines that node agents have dropped, and about unread log files.
 //! - `Storage`: the writes to both stores, and the confirmations and requests that wait for them.
 
 mod additions;
@@ -29,6 +30,7 @@ mod integrations;
 mod issue_counts;
 mod issues;
 mod listeners;
+mod log_losses;
 mod mutes;
 mod notifications;
 mod reconfigure;
@@ -59,6 +61,7 @@ use self::issue_counts::IssueCounts;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, alert_size};
 use self::issues::{Configured, Issues};
 use self::listeners::Listeners;
+use self::log_losses::LogLosses;
 use self::mutes::Mutes;
 pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
@@ -80,6 +83,7 @@ pub(crate) struct Engine {
     mutes: Mutes,
     integrations: Integrations,
     listeners: Listeners,
+    log_losses: LogLosses,
     additions: Additions,
     storage: Storage,
     clocks: Clocks,
@@ -318,11 +322,13 @@ impl Engine {
         self.cover_listed_streams();
         // Before the write, so that its results are saved with the issues that have caused them.
         let next_run = sooner(self.advance_closings(), self.decide());
-        self.storage.write(|number, changes| {
+        self.storage.write_state(|number, changes| {
             self.integrations.take_changes(number, changes);
             // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
             changes.extend(self.sources.take_positions());
         });
+        let readers = || self.integrations.log_readers().chain(self.additions.awaited_readers()).collect();
+        self.storage.write_lines(self.integrations.version(), readers);
         let now = self.clocks.steady.now();
         self.storage.complete_paced(now, |name| self.integrations.read_to(name, now));
         let next_call = self.send(now);
@@ -405,6 +411,7 @@ impl Engine {
             self.step(|engine| engine.sources.check_polls(engine.issues.coverage_tracker()));
             self.step(|engine| engine.integrations.check(&engine.issues, now));
             self.step(|engine| engine.listeners.check());
+            self.step(|engine| engine.log_losses.check(now));
             self.step(|engine| engine.issues.check_alerts(date));
             self.save_progress(false);
         } else {
@@ -471,7 +478,7 @@ impl Engine {
         self.is_takeover = false;
         self.step(|engine| engine.integrations.close_unclaimed_groups());
         let of_integrations = self.integrations.all().map(|integration| integrations::issue_key(integration.name()));
-        let keys = of_integrations.chain(self.sources.issue_keys()).collect();
+        let keys = of_integrations.chain(self.sources.issue_keys()).chain(self.log_losses.issue_keys()).collect();
         let configured = Configured { keys, resources: self.sources.resources() };
         self.history.remove(&self.issues.dropped_resources(&configured.resources), &configured.resources);
         self.step(|engine| engine.issues.close_orphans(configured));

@@ -22,7 +22,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use self::late_polls::{Delays, LatePolls, Load, Polls};
-use self::position::Position;
+use self::position::{Position, ahead_name};
 pub(super) use self::timers::{PollTimers, SourceTimers};
 use super::effects::Effects;
 use super::error_text::source_error_text;
@@ -31,7 +31,7 @@ use super::storage::Lines;
 use crate::SOURCE_UNAVAILABLE;
 use crate::demand::Demand;
 use crate::intake_queue::IntakeQueue;
-use crate::source_task::SourceTask;
+use crate::source_task::{Resume, SourceTask};
 use crate::status::SourceStatus;
 
 /// How long a source must work after a failure until its issue closes.
@@ -197,15 +197,17 @@ impl Sources {
 
     /// Starts the sources that do not run yet.
     pub(super) fn start(&mut self, demand: &Demand) {
-        for number in self.all.keys().copied().collect::<Vec<_>>() {
+        for number in
+            self.all.iter().filter(|(_, one)| one.task.is_none()).map(|(number, _)| *number).collect::<Vec<_>>()
+        {
             self.start_one(number, demand);
         }
     }
 
     pub(super) fn start_one(&mut self, number: usize, demand: &Demand) {
         while self.tasks.try_join_next().is_some() {}
+        let from = self.positions_of(number);
         let Some(state @ SourceState { task: None, .. }) = self.all.get_mut(&number) else { return };
-        let cursor = self.positions.get(&state.name).and_then(Position::resume_at);
         let task = SourceTask {
             number,
             name: state.name.clone(),
@@ -215,7 +217,7 @@ impl Sources {
             random: self.random.fork(),
             resting: state.resting.subscribe(),
         };
-        state.task = Some(self.tasks.spawn(task.run(cursor)));
+        state.task = Some(self.tasks.spawn(task.run(from)));
     }
 
     /// Adds a source, or the successor of a `former` one. Returns its number.
@@ -249,7 +251,9 @@ impl Sources {
     }
 
     pub(super) fn remove_position(&mut self, name: &Name) {
-        self.positions.get_mut(name).into_iter().for_each(|position| position.remove(name));
+        for name in [name, &ahead_name(name)] {
+            self.positions.get_mut(name).into_iter().for_each(|position| position.remove(name));
+        }
     }
 
     pub(super) async fn shut_down(&mut self) {
@@ -294,6 +298,24 @@ impl Sources {
         Effects { needs_save, ..Effects::default() }
     }
 
+    /// Passes the position of the detectors to the next save; `None` if they are no longer ahead.
+    pub(super) fn advance_detectors(&mut self, source: usize, cursor: Option<Cursor>) -> Effects {
+        let Some(name) = self.all.get(&source).map(|source| ahead_name(&source.name)) else {
+            return Effects::default();
+        };
+        let position = self.positions.entry(name.clone()).or_default();
+        // The positions in between are saved with the next change, such as that of an issue.
+        let needs_save = cursor.is_some() != position.resume_at().is_some();
+        match cursor {
+            Some(cursor) => {
+                position.advance(cursor.clone());
+                position.save(&name, position.number, cursor);
+            }
+            None => position.remove(&name),
+        }
+        Effects { needs_save, ..Effects::default() }
+    }
+
     /// Copies the positions of durable lines to a shared state, because the next router has another bulk log.
     pub(super) fn share_positions(&mut self, marks: Vec<Mark>) -> Effects {
         let mut effects = Effects::default();
@@ -314,13 +336,15 @@ impl Sources {
         self.positions.values_mut().filter_map(|position| position.unsaved.take())
     }
 
-    /// Returns the position after the last intake of a source, even if that is not durable yet.
-    pub(super) fn cursor(&self, source: usize) -> Option<Cursor> {
-        self.positions.get(&self.all.get(&source)?.name)?.resume_at()
+    /// Returns the positions after the last intake of a source, even if that is not durable yet.
+    pub(super) fn positions_of(&self, source: usize) -> Resume {
+        let Some(SourceState { name, .. }) = self.all.get(&source) else { return Resume::default() };
+        let [cursor, ahead] = [name, &ahead_name(name)].map(|name| self.positions.get(name)?.resume_at());
+        Resume { cursor, ahead }
     }
 
     pub(super) fn cursor_by_name(&self, name: &Name) -> Option<Cursor> {
-        self.cursor(self.find(name)?)
+        self.positions_of(self.find(name)?).cursor
     }
 
     pub(super) fn opened(&mut self, source: usize, now: DateTime<Utc>) {

@@ -36,6 +36,7 @@ use super::integrations::{FormerAlerts, Integrations, NextSave};
 use super::issue_counts::IssueCounts;
 use super::issues::Issues;
 use super::listeners::Listeners;
+use super::log_losses::LogLosses;
 use super::mutes::Mutes;
 use super::sources::Sources;
 use super::storage::Storage;
@@ -72,6 +73,7 @@ impl Engine {
         sources.restore(&saved, marks, issues.was_shared()).map_err(unreadable)?;
         let mut engine = Self {
             sources,
+            log_losses: LogLosses::restore(issues.ledger(), clocks.steady.now()),
             issues,
             history,
             rounds: ClusterRounds::default(),

@@ -17,7 +17,7 @@ use futures_util::FutureExt;
 use tidegate_delivery::{INTEGRATION_SPACES, Unsaved, end_of};
 use tidegate_event::Name;
 use tidegate_source::Ack;
-use tidegate_store::{Change, EventBatch, Mark, Position};
+use tidegate_store::{Change, EventBatch, LogReader, Mark, Position};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -42,6 +42,8 @@ use crate::{Handle, RouterError};
 pub(super) const LAST_SAVE: Duration = Duration::from_secs(5);
 /// The time between two checks of a store without changes.
 const STORE_CHECK: TimeDelta = TimeDelta::seconds(10);
+/// How old the progress of the integrations may be in the bulk log: while that is filling up, and otherwise.
+const READERS_AGE: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
 pub(super) struct Storage {
     stores: Stores,
@@ -72,6 +74,8 @@ pub(super) struct Storage {
     /// The events before it were deleted from the bulk log.
     deleted_before: Position,
     deletions: JoinSet<()>,
+    /// When the bulk log last got its readers, and the version of the integrations then.
+    readers: Option<(Instant, u64)>,
 }
 
 /// The progress of the saves.
@@ -141,6 +145,7 @@ impl Storage {
             written_lines: 0,
             deleted_before: Position::START,
             deletions: JoinSet::new(),
+            readers: None,
         }
     }
 
@@ -247,8 +252,18 @@ impl Storage {
         must_drop
     }
 
-    /// Starts the next write of each store. `collect` adds the last changes to the save with this number.
-    pub(super) fn write(&mut self, collect: impl FnOnce(u64, &mut Vec<Change>)) {
+    /// Passes the readers to the bulk log before a write, which may take it beyond its limit.
+    fn update_readers(&mut self, version: u64, readers: impl FnOnce() -> Vec<LogReader>) {
+        let ([filling, usual], bulk) = (READERS_AGE, &self.stores.bulk);
+        let is_old = |age: Duration| age >= usual || (age >= filling && bulk.is_filling());
+        if self.readers.is_none_or(|(at, known)| known != version || is_old(at.elapsed())) {
+            self.readers = Some((Instant::now(), version));
+            bulk.set_readers(readers());
+        }
+    }
+
+    /// Starts the next save. `collect` adds the last changes to the save with this number.
+    pub(super) fn write_state(&mut self, collect: impl FnOnce(u64, &mut Vec<Change>)) {
         let now = self.stores.clock.now();
         self.bypass_outage(now);
         if self.state.is_ready() {
@@ -259,8 +274,13 @@ impl Storage {
                 async move { state.save(&changes).await.map(|()| Position::START) }.boxed()
             });
         }
+    }
+
+    /// Starts the next write to the bulk log. `version` changes with the filters of its `readers`.
+    pub(super) fn write_lines(&mut self, version: u64, readers: impl FnOnce() -> Vec<LogReader>) {
         if self.bulk.is_ready() {
-            let bulk = Arc::clone(&self.stores.bulk);
+            self.update_readers(version, readers);
+            let (bulk, now) = (Arc::clone(&self.stores.bulk), self.stores.clock.now());
             let mark = self.stores.bulk_mark();
             self.bulk.start(now, |lines| {
                 let marks = lines.marks.iter().cloned().chain([mark]).collect();

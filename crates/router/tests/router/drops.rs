@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use tidegate_event::{EventKind, IssueEvent};
+use tidegate_event::internal::LossReport;
+use tidegate_event::{EventKind, IssueEvent, Severity};
 use tidegate_router::{Integration, Policy, RouteSettings, RouterBuilder, Subscription, failed_integration};
 use tidegate_sink::SinkErrorKind;
 use tidegate_store::MemoryLog;
 
 use crate::mock_sink::{MockSink, Response};
 use crate::reloads::reload;
-use crate::world::{Running, World, integration, run, wait};
+use crate::world::{Running, World, integration, resource, run, wait};
 
 /// An archive with room for a few lines, and a team that receives the alerts.
 struct Setup {
@@ -147,4 +148,41 @@ async fn a_restart_with_an_unread_backlog_does_not_resolve_an_outage() {
     let router = run(world.router().with_integration(archive())).await;
     wait(8).await;
     assert_eq!(issue(&router).await.map(|issue| issue.episode), Some(before.episode));
+}
+
+#[tokio::test(start_paused = true)]
+async fn partial_success_is_a_warning_with_its_count() {
+    let setup = Setup::new(Response::Discard(2));
+    let router = run(setup.router(Policy::new())).await;
+    router.publish(setup.world.line("a line")).await;
+    wait(3).await;
+    let open = issue(&router).await.expect("an issue");
+    assert_eq!((open.severity, failed_integration(&open)), (Severity::Warning, None));
+    assert!(open.cause.ends_with("accepted requests: 2. Its last response: too old"), "{}", open.cause);
+    wait(900).await;
+    assert_eq!(issue(&router).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn reported_losses_count_once_and_close_after_a_restart_too() {
+    let setup = Setup::new(Response::Accept);
+    let lines = |id: &str| LossReport::Lines { integration: "central".into(), id: id.into() };
+    let router = run(setup.router(Policy::new())).await;
+    let files = LossReport::Files { source: "app".into() };
+    let reports = [(lines("1"), 5), (lines("1"), 5), (lines("1"), 7), (lines("2"), 1), (files, 3)];
+    for (report, count) in reports {
+        router.publish(report.to_sample(resource("db1"), count, setup.world.now()).expect("finite").into()).await;
+    }
+    wait(200).await;
+    router.stop().await;
+    let router = run(setup.router(Policy::new())).await;
+    let issues = router.handle.snapshot().await.expect("the router runs").issues;
+    let mut issues: Vec<_> =
+        issues.iter().map(|issue| format!("{}: {}", issue.summary, issue.evidence[0].value)).collect();
+    issues.sort();
+    let expected =
+        ["Source app on db1 does not read all its log files: 3", "The node agent on db1 has dropped log lines: 8"];
+    assert_eq!(issues, expected);
+    wait(910).await;
+    assert_eq!(issue(&router).await, None);
 }

@@ -26,6 +26,8 @@ pub(crate) enum Response {
     FailLate(Duration, SinkErrorKind),
     /// Returns this many accepted outcomes, for a batch of any size.
     Outcomes(usize),
+    /// Accepts all events, and reports that it has discarded this many.
+    Discard(u64),
     Hang,
     Panic,
 }
@@ -136,6 +138,10 @@ impl Sink for MockSink {
                 return Err(SinkError::new(SinkErrorKind::Throttled, "the script").with_retry_after(wait));
             }
             Response::Outcomes(count) => return Ok(vec![Outcome::Accepted(None); count]),
+            Response::Discard(count) => {
+                let note = tidegate_sink::BulkNote::Discarded { count, why: "too old".to_owned() }.to_receipt();
+                return Ok(vec![Outcome::Accepted(note); batch.len()]);
+            }
             Response::Hang => return std::future::pending().await,
             Response::Panic => panic!("a scripted panic"),
             Response::Late(wait) => tokio::time::sleep(wait).await,

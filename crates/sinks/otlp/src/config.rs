@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 use crate::OtlpSink;
 use crate::payload::Signal;
 use crate::plan::REQUEST_EVENTS;
+use crate::unconfirmed::Unconfirmed;
 use crate::window::Window;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -102,6 +103,7 @@ impl OtlpConfig {
             gzip: self.gzip,
             transport,
             clock: SystemClock::new(),
+            unconfirmed: Unconfirmed::default(),
             partial: Mutex::default(),
             paths: Default::default(),
         })

@@ -20,6 +20,7 @@ mod prometheus;
 mod protobuf;
 mod response;
 mod sink;
+mod unconfirmed;
 mod window;
 
 pub use config::{OtlpConfig, registration};

@@ -27,6 +27,8 @@ pub(crate) enum Reply {
     },
     TooLarge(Reason),
     Rejected(Reason),
+    /// The status 400, with which Prometheus also answers samples that it already has.
+    BadRequest(Reason),
     /// The path of the signal does not exist, or is closed to this client.
     Refused(StatusCode, SinkError),
     Failed(SinkError),
@@ -66,6 +68,7 @@ impl Reply {
             }
             Verdict::Accepted => Self::Accepted,
             Verdict::Rejected if status == StatusCode::PAYLOAD_TOO_LARGE => Self::TooLarge(reason()),
+            Verdict::Rejected if status == StatusCode::BAD_REQUEST => Self::BadRequest(reason()),
             // Loki may have stored the valid events of a rejected request, so it can receive them twice.
             Verdict::Failed(SinkErrorKind::Unavailable) if is_protobuf && is_final(status) => Self::Rejected(reason()),
             Verdict::Rejected if status != StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::Rejected(reason()),
@@ -78,6 +81,10 @@ impl Reply {
                 Self::Refused(status, error(kind).with_advice("check `headers`, or `username` and `password`"))
             }
             Verdict::Failed(kind) if status == StatusCode::METHOD_NOT_ALLOWED => Self::Refused(status, error(kind)),
+            // The proxy has passed the request on.
+            Verdict::Failed(_) if status == StatusCode::GATEWAY_TIMEOUT => {
+                Self::Failed(error(SinkErrorKind::Unconfirmed))
+            }
             Verdict::Failed(kind) => Self::Failed(error(kind)),
         }
     }

@@ -15,12 +15,13 @@ use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderName, StatusCode};
 use tidegate_base::{Clock as _, Secret, SystemClock};
 use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{BulkNote, Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 use tokio::sync::Semaphore;
 
 use crate::payload::{Signal, encode};
 use crate::plan::{Request, Sequence, sequences};
 use crate::response::{PROTOBUF, Reply, no_response, unsupported};
+use crate::unconfirmed::Unconfirmed;
 use crate::window::Window;
 
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
@@ -47,6 +48,7 @@ pub struct OtlpSink {
     pub(crate) transport: HttpTransport,
     pub(crate) clock: SystemClock,
     pub(crate) partial: Mutex<PartialSuccesses>,
+    pub(crate) unconfirmed: Unconfirmed,
     /// One for each signal.
     pub(crate) paths: [Mutex<PathState>; 2],
 }
@@ -155,6 +157,25 @@ impl OtlpSink {
                 requests.push_front(Request { signal, items, bytes: bytes / 2 });
                 continue;
             }
+            match &reply {
+                _ if signal != Signal::Metrics => {}
+                Reply::Failed(error) if error.kind() == SinkErrorKind::Unconfirmed => self.unconfirmed.add(&deliveries),
+                Reply::Accepted | Reply::Partial { .. } => self.unconfirmed.remove(&deliveries),
+                Reply::BadRequest(_) => match self.unconfirmed.divide(batch, &items) {
+                    (repeated, _) if repeated.is_empty() => {}
+                    (repeated, others) if others.is_empty() => {
+                        self.give_up(&deliveries);
+                        outcomes.push((repeated, Outcome::Accepted(None)));
+                        continue;
+                    }
+                    (repeated, others) => {
+                        requests.push_front(Request { signal, items: others, bytes: bytes / 2 });
+                        requests.push_front(Request { signal, items: repeated, bytes: bytes / 2 });
+                        continue;
+                    }
+                },
+                _ => {}
+            }
             let outcome = self.outcome(reply, items.len());
             if matches!(outcome, Outcome::Accepted(_)) {
                 progress.accepted.fetch_add(bytes, Ordering::Relaxed);
@@ -166,6 +187,15 @@ impl OtlpSink {
             outcomes.push((items, outcome));
         }
         outcomes
+    }
+
+    fn give_up(&self, samples: &[&Delivery]) {
+        self.unconfirmed.remove(samples);
+        tracing::warn!(
+            destination = %self.profile.destination(),
+            samples = samples.len(),
+            "the OTLP endpoint refused samples that it probably has from a request without a response; they are not sent again"
+        );
     }
 
     /// Returns whether the endpoint has the path of a signal.
@@ -183,9 +213,10 @@ impl OtlpSink {
             // OTLP forbids a retry, which would duplicate the accepted items.
             Reply::Partial { rejected, message } => {
                 self.warn(rejected, &message);
-                Outcome::Accepted(None)
+                let note = (rejected > 0).then_some(BulkNote::Discarded { count: rejected, why: message });
+                Outcome::Accepted(note.and_then(|note| note.to_receipt()))
             }
-            Reply::TooLarge(reason) | Reply::Rejected(reason) => Outcome::Rejected(reason),
+            Reply::TooLarge(reason) | Reply::Rejected(reason) | Reply::BadRequest(reason) => Outcome::Rejected(reason),
             Reply::Refused(_, error) | Reply::Failed(error) => Outcome::Failed(error),
         }
     }
@@ -227,9 +258,11 @@ impl Sink for OtlpSink {
         self.window
             .record(progress.accepted.into_inner(), (self.clock.steady_time() - start).to_std().unwrap_or_default());
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        for (items, outcome) in results.into_iter().flatten() {
+        for (items, mut outcome) in results.into_iter().flatten() {
             for item in items {
-                outcomes[item] = outcome.clone();
+                // A note counts for the whole request.
+                let next = if let Outcome::Accepted(_) = outcome { Outcome::Accepted(None) } else { outcome.clone() };
+                outcomes[item] = std::mem::replace(&mut outcome, next);
             }
         }
         Ok(outcomes)
@@ -243,7 +276,7 @@ impl Sink for OtlpSink {
             let name = signal.name();
             probe = match self.export(signal, Vec::new()).await? {
                 Reply::Accepted | Reply::Partial { .. } => probe.with_proven(format!("the endpoint accepts {name}")),
-                Reply::TooLarge(_) | Reply::Rejected(_) => {
+                Reply::TooLarge(_) | Reply::Rejected(_) | Reply::BadRequest(_) => {
                     probe.with_unproven(format!("the endpoint accepts {name}: it rejects an empty request"))
                 }
                 Reply::Refused(status, error) => {

@@ -24,6 +24,9 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const BATCH: usize = 100;
 /// The specification recommends bodies of up to 20 KB.
 const BATCH_BYTES: usize = 20_000;
+/// The size up to which the default batches grow while the receiver falls behind.
+const GROWN_BATCH: usize = 1_000;
+const GROWN_BATCH_BYTES: usize = 512 * 1024;
 const MAX_BATCH: usize = 10_000;
 const MIN_BATCH_BYTES: usize = 1_000;
 const MAX_BATCH_BYTES: usize = 16 * 1024 * 1024;
@@ -49,9 +52,9 @@ pub struct WebhookConfig {
     /// integration, for every sink.
     #[serde(skip)]
     pub update_interval: Option<Duration>,
-    /// The most logs or metrics per request, from 1 to 10,000. Default: 100.
+    /// The most logs or metrics per request, from 1 to 10,000. Default: 100, and up to 1,000 during a backlog.
     pub batch: Option<usize>,
-    /// The largest body of a batch, from 1,000 bytes to 16 MiB. Default: 20,000 bytes.
+    /// The largest body of a batch, from 1,000 bytes to 16 MiB. Default: 20,000 bytes, and up to 512 KiB during a backlog.
     #[serde(deserialize_with = "setting::size")]
     pub batch_bytes: Option<usize>,
     /// The format of the body. Not allowed with `body`. Default: `tidegate`.
@@ -142,6 +145,7 @@ impl WebhookConfig {
             .with_credentials(self.secrets().chain([&Secret::literal(url.as_str())]))
             .with_batch(batch)
             .with_batch_bytes(bytes)
+            .with_largest_batch(self.batch.unwrap_or(GROWN_BATCH), self.batch_bytes.unwrap_or(GROWN_BATCH_BYTES))
             .with_separate_requests()
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
@@ -241,6 +245,7 @@ mod tests {
         assert_eq!((profile.update_interval(), profile.concurrency()), (UPDATE_INTERVAL, 16));
         assert_eq!(profile.batch_concurrency(), 1, "logs stay in order");
         assert_eq!((profile.batch(), profile.batch_bytes()), (100, 20_000));
+        assert_eq!(profile.largest_batch(), (1_000, 512 * 1024));
         assert!(profile.has_separate_requests(), "`rate` and `concurrency` apply to each issue");
         assert_eq!(profile.kinds().iter().collect::<Vec<_>>(), EventKind::ALL);
         assert_eq!((profile.deduplicates(), profile.keeps()), (true, Keeps::Messages));
@@ -248,6 +253,7 @@ mod tests {
         let sink = WebhookConfig { update_interval, batch, batch_bytes, ..valid() }.build_sink().expect("a sink");
         let profile = sink.profile();
         assert_eq!((profile.batch(), profile.batch_bytes()), (11, 12_345));
+        assert_eq!(profile.largest_batch(), (11, 12_345));
         assert_eq!(profile.update_interval(), Duration::from_secs(7));
     }
 

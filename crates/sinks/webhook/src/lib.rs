@@ -61,7 +61,8 @@
 //! `Retry-After` applies to any of them. The sink sends one request at a time, so events arrive in order.
 //!
 //! # Limits
-//! - The specification recommends bodies of up to 20 KB. A batch has at most 100 items and 20,000 bytes; change this with
+//! - The specification recommends bodies of up to 20 KB. A batch has at most 100 items and 20,000 bytes. While the receiver
+//!   falls behind, a router enlarges it up to 1,000 items and 512 KiB. Set a constant size with
 //!   [`with_batch`](WebhookBuilder::with_batch) and [`with_batch_bytes`](WebhookBuilder::with_batch_bytes). A larger event is
 //!   sent alone and complete.
 //! - After a crash, an event delivered as `issue.updated` may be repeated as `issue.opened`, with the same `webhook-id`.

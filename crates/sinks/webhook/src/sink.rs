@@ -9,6 +9,7 @@ use tidegate_http::{HttpTransport, OptionalBody, Transport, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Webhook;
+use crate::dialect::grown_bytes;
 use crate::format::BatchStep;
 use crate::payload::Payload;
 use crate::response::Reply;
@@ -65,6 +66,7 @@ impl<T: Transport> Sink for WebhookSink<T> {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
         let mut steps: VecDeque<BatchStep> = self.webhook.steps(batch)?.into();
+        let is_grown = grown_bytes(batch).is_some();
         let start = self.clock.steady_time();
         while let Some(step) = steps.pop_front() {
             let payload = match step {
@@ -75,7 +77,8 @@ impl<T: Transport> Sink for WebhookSink<T> {
                 }
             };
             let reply = self.post(&payload).await;
-            if matches!(reply, Reply::TooLarge(_)) && payload.len() > 1 {
+            // The router must detect that a grown batch is too large, or it would keep that size.
+            if matches!(reply, Reply::TooLarge(_)) && payload.len() > 1 && !is_grown {
                 let (first, second) = payload.split();
                 steps.push_front(BatchStep::Post(second));
                 steps.push_front(BatchStep::Post(first));
@@ -85,7 +88,8 @@ impl<T: Transport> Sink for WebhookSink<T> {
             let stop = match &reply {
                 Reply::Failed(_) => true,
                 Reply::Rejected(_) => payload.is_batch(),
-                _ => false,
+                Reply::TooLarge(_) => is_grown,
+                Reply::Accepted => false,
             };
             let outcome = outcome(reply, &payload);
             for index in payload.indices() {

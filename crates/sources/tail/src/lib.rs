@@ -85,6 +85,7 @@ mod format;
 mod json;
 mod level;
 mod parser;
+mod reader;
 mod search;
 mod source;
 mod time;

@@ -34,10 +34,15 @@ async fn accept(intake: Arc<Intake>, node_agents: NodeAgents, request: Request) 
     }
     let (body, _permit) = intake.gate.read(&head, body, MAX_MIB).await?;
     let saved = (node_agents.submit)(body, cluster);
-    // The router confirms logs without the state.
+    // The router can store logs without the state.
     let cause = match intake.wait_for(async { Ok(saved.await) }).await {
         Ok(Ok(true)) => return Ok(ResponseBody::new("taken", Vec::new()).respond(StatusCode::ACCEPTED)),
         Ok(Ok(false)) => "the router has stopped".to_owned(),
+        Ok(Err(BatchError::Unsaved)) => {
+            let refusal =
+                Refusal::new(StatusCode::INSUFFICIENT_STORAGE, "the batch is not saved; keep it, and send it again");
+            return Err(refusal.with_header(RETRY_AFTER, "1"));
+        }
         Ok(Err(BatchError::OtherCluster(reason))) => {
             // The node keeps its lines after this status.
             let refusal = Refusal::new(StatusCode::FORBIDDEN, reason);

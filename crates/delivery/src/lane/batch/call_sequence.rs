@@ -25,7 +25,7 @@ impl BatchLane {
     /// Returns whether enough events wait for the next calls, so that reading more would only take memory.
     #[doc(hidden)]
     pub fn has_read_ahead(&self) -> bool {
-        let calls = self.profile.batch_bytes().saturating_mul(self.profile.batch_concurrency());
+        let calls = self.growth.size(&self.profile).bytes.saturating_mul(self.profile.batch_concurrency());
         // Events that wait for a retry must not keep later ones out.
         self.queue.bytes() >= calls.max(SEQUENCE_BYTES)
             && self.queue.front().is_some_and(|run| run.state.retry_at.is_none())

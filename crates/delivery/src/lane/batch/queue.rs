@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use chrono::{DateTime, Utc};
-use tidegate_sink::Profile;
 use tidegate_store::Position;
 
+use super::growth::Size;
 use super::run::{Origin, Run, RunState};
 
 /// Runs in the order of the log, with their totals.
@@ -85,16 +85,16 @@ impl Queue {
     }
 
     /// Removes one batch of the events that are ready. Its first event may exceed the size limit.
-    pub(super) fn take_batch(&mut self, profile: &Profile, now: DateTime<Utc>) -> Self {
+    pub(super) fn take_batch(&mut self, size: Size, now: DateTime<Utc>) -> Self {
         let mut batch = Self::default();
         let mut delayed = Vec::new();
-        while batch.len < profile.batch() {
+        while batch.len < size.events {
             while let Some(run) = self.pop_front_if(|run| run.state.retry_at > Some(now)) {
                 delayed.push(run);
             }
             let Some(next) = self.front() else { break };
-            let room = profile.batch_bytes().saturating_sub(batch.bytes);
-            let count = next.events().count_fitting(room).min(profile.batch() - batch.len);
+            let room = size.bytes.saturating_sub(batch.bytes);
+            let count = next.events().count_fitting(room).min(size.events - batch.len);
             if batch.front().is_some_and(|first| count == 0 || !next.state.can_join(&first.state)) {
                 break;
             }
@@ -107,8 +107,9 @@ impl Queue {
 
     /// Puts runs back in the order of the log. Inserting them one by one would take quadratic time.
     pub(super) fn put_back(&mut self, mut runs: Vec<Run>) {
-        // A dead letter has the position of the event that follows it.
-        let order = |run: &Run| (run.first(), !matches!(run.state.origin, Origin::DeadLetter(_)));
+        // A dead letter or a report has the position of the event that follows it.
+        let order =
+            |run: &Run| (run.first(), !matches!(run.state.origin, Origin::DeadLetter(_) | Origin::LossReport(_)));
         let Some(last) = runs.last().map(order) else { return };
         while let Some(earlier) = self.pop_front_if(|run| order(run) < last) {
             runs.push(earlier);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::Event;
 use tidegate_sink::{Delivery, DeliveryId, DeliveryNamespace};
 use tidegate_store::{EventBatch, Position};
 
@@ -35,8 +36,12 @@ pub(super) struct RunState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     Log,
-    Replay { salt: u64 },
+    Replay {
+        salt: u64,
+    },
     DeadLetter(DeliveryId),
+    /// A report about lost lines, for the central agent.
+    LossReport(DeliveryId),
 }
 
 impl RunState {
@@ -83,6 +88,12 @@ impl Run {
         (front, (!self.events.is_empty()).then_some(self))
     }
 
+    /// Returns the parts with selected events.
+    pub(super) fn select(&self, is_selected: impl Fn(&Event) -> bool) -> Vec<Self> {
+        let part = |(index, events)| Self::new(self.first.after(index), events, self.state);
+        self.events.select(is_selected).into_iter().map(part).collect()
+    }
+
     /// Releases the rest of its original batch, before it waits for a retry.
     pub(super) fn detached(mut self) -> Self {
         self.events.detach();
@@ -96,7 +107,7 @@ impl Run {
             let id = match self.state.origin {
                 Origin::Log => ids.numbered(position.number(), fingerprints.of(event)),
                 Origin::Replay { salt } => ids.of(format!("replay/{position}/{salt}")),
-                Origin::DeadLetter(id) => id,
+                Origin::DeadLetter(id) | Origin::LossReport(id) => id,
             };
             Delivery { id, event: Arc::clone(event), prior: None, maybe_applied: self.state.maybe_applied }
         })

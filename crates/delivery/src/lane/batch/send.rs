@@ -1,27 +1,12 @@
 //! Decides when a batch lane sends its waiting events.
 
-use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_sink::Delivery;
+use chrono::{DateTime, Utc};
+use tidegate_sink::{BulkNote, Delivery};
 
 use super::BatchLane;
-use super::run::Origin;
 use crate::lane::{Action, Gate, Ticket, later, sooner};
 
 impl BatchLane {
-    /// Drops events that are too old. Returns when the next one expires.
-    pub(super) fn expire(&mut self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
-        let max_age = TimeDelta::from_std(self.policy.max_age).unwrap_or(TimeDelta::MAX);
-        while let Some(run) = self.queue.pop_front_if(|run| now - run.state.offered_at > max_age) {
-            // A dead letter stays, and a replayed event was delivered before.
-            if run.state.origin == Origin::Log {
-                self.lost += run.len() as u64;
-            }
-            self.bytes -= run.bytes();
-        }
-        let oldest = self.queue.front()?.state.offered_at;
-        oldest.checked_add_signed(max_age)?.checked_add_signed(TimeDelta::milliseconds(1))
-    }
-
     /// Returns when a batch is full, or its oldest event has waited long enough; `None` if nothing waits.
     pub(super) fn ready_at(&self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
         let held = self.held_until.filter(|held| *held > now && self.queue.len() > 0);
@@ -57,9 +42,16 @@ impl BatchLane {
 
     /// Moves a batch of the events that are ready to a new ticket.
     pub(super) fn take_batch(&mut self, now: DateTime<Utc>) -> (Ticket, Vec<Delivery>) {
-        let batch = self.queue.take_batch(&self.profile, now);
+        let size = self.growth.size(&self.profile);
+        let batch = self.queue.take_batch(size, now);
+        self.growth.record_start(self.has_full_batch(), now);
         let mut deliveries = Vec::with_capacity(batch.len());
         batch.runs().for_each(|run| deliveries.extend(run.deliveries(self.ids)));
+        let is_grown = self.growth.of_batch(&batch, &self.profile) > 0;
+        let note = self.unsaved.map(|_| BulkNote::Ahead).or(is_grown.then_some(BulkNote::Grown { bytes: size.bytes }));
+        if let Some((first, note)) = deliveries.first_mut().zip(note) {
+            first.prior = note.to_receipt();
+        }
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.tickets.insert(ticket, batch);

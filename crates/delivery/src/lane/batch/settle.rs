@@ -1,11 +1,13 @@
 //! Applies the result of a call to the events of a batch lane.
 
 use chrono::{DateTime, Utc};
-use tidegate_sink::{Outcome, Reason, SinkError};
+use tidegate_sink::{BulkNote, Outcome, Reason, SinkError};
+use tidegate_store::Position;
 
-use super::BatchLane;
+use super::growth::errors_as_untouched;
 use super::queue::Queue;
 use super::run::{Origin, Run};
+use super::{BatchLane, Unsaved};
 use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
@@ -20,9 +22,18 @@ impl BatchLane {
         now: DateTime<Utc>,
     ) {
         let cursor = self.cursor();
-        let Some(batch) = self.tickets.remove(&ticket) else { return };
+        let Some(mut batch) = self.tickets.remove(&ticket) else { return };
+        if let Some(note) =
+            BulkNote::of(result.as_ref().err().and_then(SinkError::receipt)).filter(|_| self.profile.forwards())
+        {
+            gate.ended();
+            gate.answered();
+            return self.settle_unsaved(&batch, &note, cursor, now);
+        }
+        let result = self.adjust_size(&mut batch, result, now);
         let is_rejection_final = self.profile.has_exact_rejections();
         let outcomes = Outcomes::new(result, batch.len(), Payload::Bulk, is_rejection_final, gate, now);
+        self.count_discarded(&outcomes.all);
         let rejection = batch.front().map(|run| self.search.first_rejection(run.first()));
         let mut last_accepted = None;
         let mut rejected = Vec::new();
@@ -86,6 +97,49 @@ impl BatchLane {
         self.queue.put_back(again);
         if self.cursor() != cursor {
             self.passed = 0;
+        }
+    }
+
+    /// Records that the central agent has only passed a batch to its detectors. `cursor`: the one before that.
+    fn settle_unsaved(&mut self, batch: &Queue, note: &BulkNote, cursor: Position, now: DateTime<Utc>) {
+        self.bytes -= batch.bytes();
+        if self.unsaved.is_none() || *note == BulkNote::Ready {
+            self.losses.forget_memory();
+        }
+        let oldest = batch.front().and_then(|run| Some(run.events().iter().next()?.at()));
+        self.unsaved.get_or_insert(Unsaved { from: cursor, events: 0, since: now, oldest }).events += batch.len();
+        if *note == BulkNote::Ready {
+            self.read_again(cursor, self.position.max(self.attempted_to));
+        }
+    }
+
+    /// Lets the next batches grow or shrink. Returns the result that counts for this one.
+    fn adjust_size(
+        &mut self,
+        batch: &mut Queue,
+        result: Result<Vec<Outcome>, SinkError>,
+        now: DateTime<Utc>,
+    ) -> Result<Vec<Outcome>, SinkError> {
+        if result.as_ref().is_ok_and(|all| all.iter().all(|outcome| matches!(outcome, Outcome::Accepted(_)))) {
+            self.growth.record_success(&self.profile, now);
+            return result;
+        }
+        let doublings = self.growth.of_batch(batch, &self.profile);
+        self.growth.record_failure(doublings, now);
+        if doublings == 0 {
+            return result;
+        }
+        batch.states_mut().for_each(|state| state.maybe_applied = true);
+        Ok(errors_as_untouched(result, batch.len()))
+    }
+
+    fn count_discarded(&mut self, outcomes: &[Outcome]) {
+        for outcome in outcomes {
+            if let Outcome::Accepted(receipt @ Some(_)) = outcome
+                && let Some(BulkNote::Discarded { count, why }) = BulkNote::of(receipt.as_ref())
+            {
+                self.discarded = (self.discarded.0.saturating_add(count), why);
+            }
         }
     }
 

@@ -4,6 +4,7 @@ mod again;
 mod batching;
 mod bounds;
 mod cursor;
+mod growth;
 mod outcomes;
 mod runs;
 

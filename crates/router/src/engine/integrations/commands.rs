@@ -143,11 +143,12 @@ impl Integrations {
             return self.add_new(integration, save, former, latest).await;
         }
         let mut effects = Effects::default();
+        // A running read skips the events that only the new filters select.
+        before.stop_reading();
         if before.batch.is_some()
             && integration.has_batch_lane()
             && integration.subscription().has_lost_clusters(before.integration.subscription())
         {
-            before.stop_reading();
             effects.changes.extend(before.batch.as_mut().map(BatchLane::filter_again));
         }
         if before.batch.is_some() != integration.has_batch_lane() {

@@ -12,40 +12,77 @@ const PAUSE: TimeDelta = TimeDelta::minutes(1);
 
 /// Drops that are less than [`QUIET`] apart. The times are on the steady clock.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Drops {
-    /// An upper bound, because the bulk log also has the events of other integrations.
+pub(in crate::engine) struct Drops {
+    /// An upper bound, because a damaged or custom bulk log cannot tell whose events it has lost.
     count: f64,
-    pub(super) since: DateTime<Utc>,
+    /// Whether the service has discarded all of them, after it had accepted their requests.
+    is_partial_success: bool,
+    pub(in crate::engine) since: DateTime<Utc>,
     last: DateTime<Utc>,
     /// Whether there was a drop within [`PAUSE`].
-    pub(super) is_ongoing: bool,
+    pub(in crate::engine) is_ongoing: bool,
 }
 
 impl Drops {
     /// Continues an issue from before a restart; `None` if it is not about drops.
-    pub(super) fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
-        Some(Self { count: dropped_events(issue)?, since: issue.began_at(), last: now, is_ongoing: false })
+    pub(in crate::engine) fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
+        let is_partial_success = issue.severity < Severity::Error;
+        Some(Self {
+            count: dropped_events(issue)?,
+            is_partial_success,
+            since: issue.began_at(),
+            last: now,
+            is_ongoing: false,
+        })
     }
 
     /// Returns the drops after `count` further ones, which may be 0.
-    pub(super) fn after(before: Option<Self>, count: u64, now: DateTime<Utc>) -> Option<Self> {
+    pub(in crate::engine) fn after(before: Option<Self>, count: u64, now: DateTime<Utc>) -> Option<Self> {
+        Self::add(before.filter(|drops| count == 0 || !drops.is_partial_success), count, false, now)
+    }
+
+    fn add(before: Option<Self>, count: u64, is_partial_success: bool, now: DateTime<Utc>) -> Option<Self> {
         if count == 0 {
             let drops = before.filter(|drops| now - drops.last < QUIET)?;
             return Some(Self { is_ongoing: drops.is_ongoing && now - drops.last < PAUSE, ..drops });
         }
         let (earlier, since) = before.map_or((0.0, now), |drops| (drops.count, drops.since));
-        Some(Self { count: earlier + count as f64, since, last: now, is_ongoing: true })
+        Some(Self { count: earlier + count as f64, is_partial_success, since, last: now, is_ongoing: true })
     }
 
-    pub(super) fn shifted(self, step: TimeDelta) -> Self {
+    /// Returns the drops after the service has discarded `count` further events.
+    pub(super) fn after_discard(before: Option<Self>, count: u64, now: DateTime<Utc>) -> Option<Self> {
+        // A service that keeps discarding a few events must not keep an error open.
+        if before.is_some_and(|drops| !drops.is_partial_success) {
+            return before;
+        }
+        Self::add(before, count, true, now)
+    }
+
+    pub(in crate::engine) fn count(&self) -> f64 {
+        self.count
+    }
+
+    pub(in crate::engine) fn shifted(self, step: TimeDelta) -> Self {
         Self { since: self.since + step, last: self.last + step, ..self }
     }
 
-    pub(super) fn cause(&self) -> String {
+    pub(in crate::engine) fn cause(&self) -> String {
         format!("Log lines or samples that were dropped before delivery: up to {:.0}.", self.count)
     }
 
-    pub(super) fn details(&self, name: &Name, has_commands: bool) -> IssueDetails {
+    pub(in crate::engine) fn details(&self, name: &Name, has_commands: bool, response: &str) -> IssueDetails {
+        if self.is_partial_success {
+            let response = if response.is_empty() { String::new() } else { format!(" Its last response: {response}") };
+            return IssueDetails {
+                severity: Severity::Warning,
+                summary: format!("The service of integration {name} has discarded logs or metrics"),
+                cause: format!("Log lines or samples that the service discarded from accepted requests: {:.0}.{response}", self.count),
+                remedy: "Check the limits of the service. tidegate cannot send these again, because the service does not name them."
+                    .into(),
+                evidence: self.evidence(),
+            };
+        }
         let (status, size) = if has_commands {
             ("Run `tidegate status`", "raise `bulk_size`")
         } else {
@@ -58,21 +95,18 @@ impl Drops {
         IssueDetails {
             severity: Severity::Error,
             summary: format!("Integration {name} fell behind, and may have dropped logs or metrics"),
-            cause: format!(
-                "The backlog was too large or too old. {} That can include data for other integrations.",
-                self.cause()
-            ),
+            cause: format!("The backlog was too large or too old. {}", self.cause()),
             remedy: remedy.into(),
             evidence: self.evidence(),
         }
     }
 
-    pub(super) fn cleared(&self, name: &Name) -> Condition {
-        let cause = format!("Integration {name} has dropped nothing for {}.", figure::span(QUIET));
+    pub(in crate::engine) fn cleared(&self, statement: &str) -> Condition {
+        let cause = format!("{statement} for {}.", figure::span(QUIET));
         Condition::Cleared { cause, evidence: self.evidence() }
     }
 
-    fn evidence(&self) -> Vec<Reading> {
+    pub(in crate::engine) fn evidence(&self) -> Vec<Reading> {
         vec![Reading { name: DROPPED_EVENTS.into(), value: self.count, limit: None, unit: "1".into() }]
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use tidegate_delivery::{BatchLane, MetricSelection};
 use tidegate_event::{Event, Name, Sample, Signal};
 use tidegate_source::Intake;
-use tidegate_store::{EventBatch, Position};
+use tidegate_store::{EventBatch, LogReader, Position};
 
 use super::Integrations;
 use super::state::IntegrationState;
@@ -74,6 +74,16 @@ impl Integrations {
             state.skip_to(start);
             state.read_until = Some(end);
         }
+    }
+
+    /// Returns the progress of the integrations that read the bulk log.
+    pub(in crate::engine) fn log_readers(&self) -> impl Iterator<Item = LogReader> {
+        self.all.values().filter_map(|state| state.batch.as_ref()).map(BatchLane::reader)
+    }
+
+    /// Returns a number that changes when an integration is added or replaced.
+    pub(in crate::engine) fn version(&self) -> u64 {
+        self.settings
     }
 
     /// Lets some of the idle integrations save their position.

@@ -138,7 +138,13 @@ impl Integrations {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "cannot read the events to send again; trying again at the next start");
             }
-            (Some(state), output) => effects.later_changes = state.finish(output, settings, self.stores.clock.now()),
+            (Some(state), output) => {
+                let now = self.stores.clock.now();
+                if let TaskResult::Read(..) = output {
+                    state.count_losses(&*self.stores.bulk, now);
+                }
+                effects.later_changes = state.finish(output, settings, now);
+            }
         }
         effects
     }

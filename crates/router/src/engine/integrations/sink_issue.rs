@@ -18,6 +18,8 @@ pub(super) struct SinkIssue {
     pub(super) drops: Option<Drops>,
     /// The lane's count of lost events at the last check.
     lost: u64,
+    /// The lane's count of discarded events at the last check.
+    discarded: u64,
 }
 
 #[derive(Clone, PartialEq)]
@@ -79,6 +81,9 @@ pub(super) fn check(
     let lost = state.batch.as_ref().map_or(0, BatchLane::lost);
     state.issue.drops = Drops::after(state.issue.drops, lost.saturating_sub(state.issue.lost), now);
     state.issue.lost = lost;
+    let (discarded, response) = state.batch.as_ref().map_or((0, ""), BatchLane::discarded);
+    state.issue.drops = Drops::after_discard(state.issue.drops, discarded.saturating_sub(state.issue.discarded), now);
+    state.issue.discarded = discarded;
     let Some(report) = assess(state, severity, now).filter(|report| state.issue.reported.as_ref() != Some(report))
     else {
         return Vec::new();
@@ -111,9 +116,14 @@ pub(super) fn check(
         }
         (Report::Dropping(drops), _) => {
             let key = if drops.is_ongoing { key } else { as_catching_up(key) };
-            vec![(key.with_began_at(drops.since + clock_offset), Condition::Met(drops.details(name, has_commands)))]
+            vec![(
+                key.with_began_at(drops.since + clock_offset),
+                Condition::Met(drops.details(name, has_commands, response)),
+            )]
         }
-        (_, Some(Report::Dropping(drops))) => vec![(key, drops.cleared(name))],
+        (_, Some(Report::Dropping(drops))) => {
+            vec![(key, drops.cleared(&format!("Integration {name} has dropped nothing")))]
+        }
         _ if state.has_accepted => vec![(key, cleared("works again"))],
         _ => vec![(key, cleared("has no current error and nothing to send"))],
     }

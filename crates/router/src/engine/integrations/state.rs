@@ -338,15 +338,21 @@ impl IntegrationState {
             return;
         }
         let bulk = Arc::clone(bulk);
-        let from = batch.position();
+        let (from, selection) = (batch.position(), Arc::clone(batch.selection()));
         let max_bytes = batch.room().min(READ_BYTES);
         self.reading = Some(self.spawn(tasks, async move {
-            let chunk = bulk.read_batches(from, max_bytes).await;
+            let chunk = bulk.read_selected(from, max_bytes, selection).await;
             if chunk.is_err() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
             TaskResult::Read(from, chunk)
         }));
+    }
+
+    /// Counts its waiting events that the bulk log has dropped since the last call.
+    pub(super) fn count_losses(&mut self, bulk: &dyn EventLog, now: DateTime<Utc>) {
+        let name = self.integration.name();
+        log_loss(name, self.batch.as_mut().map_or(0, |batch| batch.count_losses(bulk.losses(name), now)));
     }
 
     /// Skips the events before the `oldest` one in the bulk log. A lane with a full buffer does not read, and would not notice
@@ -408,7 +414,12 @@ impl IntegrationState {
                 }
                 if let Some(batch) = &mut self.batch {
                     let results = sequence.sent.into_iter().map(|sent| (sent.ticket, sent.result.into_result()));
+                    let position = batch.position();
                     batch.settle_series(results, &sequence.unsent, gate, now);
+                    // A read at the end of the log would wait for new events.
+                    if batch.position() < position {
+                        self.stop_reading();
+                    }
                 }
             }
             TaskResult::Probed(result) => {

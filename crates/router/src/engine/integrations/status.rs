@@ -27,6 +27,11 @@ impl IntegrationState {
     /// Returns the health of its deliveries. A dead letter does not close the gate, but the alert is lost all the same.
     fn delivery_health(&self) -> Health {
         let health = self.gate.health();
+        if let (Health::Working, Some(since)) = (&health, self.batch.as_ref().and_then(BatchLane::unsaved_since)) {
+            let why =
+                "the central agent cannot save the lines, so they wait here; its detectors still get them".to_owned();
+            return Health::Failing { since, why };
+        }
         let Results { last_success, last_error, .. } = &self.results;
         if health != Health::Working || (self.alerts.rejected() == 0 && self.retention.dead_letters() == 0) {
             return health;

@@ -1,11 +1,16 @@
 //! The position of a source. It outlives the source, which can be replaced, or added after the start.
 
 use tidegate_delivery::SourcePosition;
-use tidegate_event::Cursor;
+use tidegate_event::{Cursor, Name};
 use tidegate_store::Change;
 
 /// The cursor of a removed source. A deletion would bring back the older position in the bulk log.
 const REMOVED: &str = "(removed)";
+
+/// Returns the name under which the position of the detectors is saved, while a source reads ahead for them.
+pub(super) fn ahead_name(source: &str) -> Name {
+    format!("router/ahead/{source}").into()
+}
 
 #[derive(Default)]
 pub(super) struct Position {

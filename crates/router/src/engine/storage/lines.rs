@@ -28,6 +28,8 @@ pub(crate) struct Lines {
     /// Confirmations that also wait until an integration has read the lines.
     pub(crate) paced: Vec<Paced>,
     pub(crate) permits: Vec<OwnedSemaphorePermit>,
+    /// The room of intakes with a [durable](Ack::durable) confirmation. Their sources limit them during a delay.
+    pub(crate) durable_permits: Vec<OwnedSemaphorePermit>,
 }
 
 impl Lines {
@@ -43,6 +45,7 @@ impl Lines {
         if self.batches.is_empty() {
             // The rest takes no memory.
             self.permits.clear();
+            self.durable_permits.clear();
         }
         let delay = if self.is_awaited() { Duration::ZERO } else { WRITE_DELAY };
         self.due = (!self.batches.is_empty() || !self.marks.is_empty()).then(|| Instant::now() + delay);
@@ -63,10 +66,23 @@ impl Lines {
         self.due = self.due.map(|due| due.min(Instant::now()));
     }
 
-    /// Completes the confirmations of logs, although the lines are not durable.
+    /// Reports a delay to the sources that read ahead then, and makes room for what they read.
+    pub(super) fn delay(&mut self, has_room: bool) {
+        // An outage can last for days.
+        self.acks.retain(Ack::is_awaited);
+        self.paced.retain(|paced| paced.ack.is_awaited());
+        self.acks
+            .iter_mut()
+            .chain(self.paced.iter_mut().map(|paced| &mut paced.ack))
+            .for_each(|ack| ack.delay(has_room));
+        self.durable_permits.clear();
+    }
+
+    /// Completes the confirmations of the other sources of logs, although the lines are not durable.
     pub(super) fn confirm_early(&mut self) {
-        let paced = self.paced.extract_if(.., |paced| paced.ack.is_for_logs()).map(|paced| paced.ack);
-        self.acks.extract_if(.., |ack| ack.is_for_logs()).chain(paced).for_each(Ack::complete);
+        let is_early = |ack: &Ack| ack.is_for_logs() && !ack.is_durable();
+        let paced = self.paced.extract_if(.., |paced| is_early(&paced.ack)).map(|paced| paced.ack);
+        self.acks.extract_if(.., |ack| is_early(ack)).chain(paced).for_each(Ack::complete);
     }
 }
 
@@ -79,6 +95,7 @@ impl Batch for Lines {
         self.acks.extend(later.acks);
         self.paced.extend(later.paced);
         self.permits.extend(later.permits);
+        self.durable_permits.extend(later.durable_permits);
         self.due = self.due.into_iter().chain(later.due).min();
         if self.bytes >= WRITE_BYTES {
             self.hurry();

@@ -8,9 +8,12 @@
 //! Senders do not wait during the outage:
 //!
 //! - The router processes the alerts of a client, and then refuses the request at once because they are not saved.
-//! - Log lines are confirmed before their save (`Ack::for_logs`), as an exception to invariants 1 and 2. A shard writes them to
-//!   its bulk log. A single agent does so too, until a line changes an issue or the bulk log is also full. After that, the
-//!   lines stay in memory, up to the reserve.
+//! - Log lines pass the state, as an exception to invariants 1 and 2. A shard writes them to its bulk log, and confirms them then.
+//!   A single agent does so too, until a line changes an issue or the bulk log is also full.
+//! - After that, the sources of log lines are notified of the delay (`Ack::durable`). They keep their position, read ahead for the
+//!   detectors, and repeat those lines for the bulk log once it works.
+//! - A source that cannot do so (`Ack::for_logs`), such as a node agent of 0.1.7, is confirmed early. Its lines stay in memory,
+//!   up to the reserve.
 
 use std::mem::take;
 
@@ -43,7 +46,7 @@ impl Storage {
         self.log_issues.restore(marks, self.stores.clock.now())
     }
 
-    /// Publishes an outage of the state, and confirms log lines without waiting for the store.
+    /// Publishes an outage of the state, and keeps the sources of log lines from waiting for the store.
     pub(super) fn bypass_outage(&mut self, now: DateTime<Utc>) {
         let why = self.state.fault().filter(|fault| fault.is_outage(now)).map(|fault| fault.why);
         self.outage.send_if_modified(|known| std::mem::replace(known, why) != *known);
@@ -73,11 +76,16 @@ impl Storage {
             }
             _ => {}
         }
+        if state.is_none() && bulk.is_none() {
+            return;
+        }
         // Otherwise the lines stay in memory. Beyond the reserve, they wait at their source.
-        if (state.is_some() || bulk.is_some()) && self.line_bytes() < self.reserve {
-            self.state.unsaved_mut().for_each(|changes| changes.log_lines.confirm_early());
-            if bulk.is_some() {
-                self.bulk.unsaved_mut().for_each(Lines::confirm_early);
+        let has_room = self.line_bytes() < self.reserve;
+        let of_state = self.state.unsaved_mut().map(|changes| &mut changes.log_lines);
+        for lines in of_state.chain(self.bulk.unsaved_mut().filter(|_| bulk.is_some())) {
+            lines.delay(has_room);
+            if has_room {
+                lines.confirm_early();
             }
         }
     }

@@ -3,7 +3,7 @@
 use tidegate_base::Secret;
 use tidegate_event::{Event, EventKind};
 use tidegate_harness::protobuf::select;
-use tidegate_sink::{Outcome, Sink, SinkErrorKind};
+use tidegate_sink::{BulkNote, Delivery, Outcome, Sink, SinkErrorKind};
 use tidegate_sink_otlp::OtlpConfig;
 use tidegate_testkit::acceptance::{Log, serve};
 use tidegate_testkit::sample;
@@ -36,7 +36,8 @@ async fn a_partial_success_is_logged_once_a_minute_and_not_retried() {
     let batch: Vec<_> = lines(2).into_iter().map(sample::delivery).collect();
     for _ in 0..2 {
         let outcomes = sink.deliver(&batch).await.expect("outcomes");
-        assert!(matches!(outcomes[..], [Outcome::Accepted(_), Outcome::Accepted(_)]), "{outcomes:?}");
+        let [Outcome::Accepted(note), Outcome::Accepted(None)] = &outcomes[..] else { panic!("{outcomes:?}") };
+        assert_eq!(BulkNote::of(note.as_ref()), Some(BulkNote::Discarded { count: 1, why: "too old".to_owned() }));
     }
     let log = log.text();
     assert_eq!(log.matches("partial success").count(), 1, "{log}");
@@ -192,5 +193,21 @@ async fn an_issue_is_not_in_the_loki_stream_of_the_log_lines() {
         let labels = |resource| select(resource, &[1]).into_iter().filter(is_label).collect::<Vec<_>>();
         let streams: Vec<_> = select(&body, &[1, 1]).into_iter().map(labels).collect();
         assert!(matches!(&streams[..], [lines, issues] if lines != issues), "{configured:?}");
+    }
+}
+
+#[tokio::test]
+async fn refused_repeat_of_samples_is_given_up_only_after_a_lost_response() {
+    for (kind, first, accepted, requests) in
+        [(EventKind::Metric, 504, 4, 4), (EventKind::Metric, 503, 0, 2), (EventKind::Log, 504, 0, 2)]
+    {
+        let server = serve(&Collector::default()).await;
+        server.script([first, 400, 400].map(Fault::status));
+        let delivery = |number| Delivery { maybe_applied: true, ..sample::delivery(sample::event(kind, number)) };
+        let (sink, batch) = (sink(&server.url()), [0, 1, 2, 3].map(delivery));
+        sink.deliver(&batch[..3]).await.expect("outcomes");
+        let outcomes = sink.deliver(&batch).await.expect("outcomes");
+        let count = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
+        assert_eq!((count, server.received().len()), (accepted, requests), "{kind} after {first}");
     }
 }

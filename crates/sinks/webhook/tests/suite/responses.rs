@@ -150,6 +150,14 @@ async fn splits_a_batch_that_is_too_large() {
 }
 
 #[tokio::test]
+async fn grown_batch_is_one_request_and_is_not_split() {
+    let (transport, mut batch) = (RecordedTransport::new([response(413, "")]), logs(1_000));
+    batch[0].prior = tidegate_sink::BulkNote::Grown { bytes: 512 * 1024 }.to_receipt();
+    let outcomes = sink_over(&transport).deliver(&batch).await.expect("outcomes");
+    assert!(outcomes.iter().all(|outcome| matches!(outcome, Outcome::Rejected(_))) && transport.requests().len() == 1);
+}
+
+#[tokio::test]
 async fn reports_transport_errors_except_for_long_success_responses() {
     for error_kind in TransportErrorKind::ALL {
         let transport = RecordedTransport::failing(TransportError::new(error_kind, "recorded"));

@@ -13,7 +13,7 @@ pub(crate) struct Batch {
     /// The number of bytes read from the files.
     pub(crate) bytes: usize,
     /// The size of the records in memory, in bytes. It is many times larger for short lines and lines with many fields.
-    pub(super) size: usize,
+    pub(crate) size: usize,
     /// The position in all files after this batch.
     pub(crate) cursor: Option<Cursor>,
 }

@@ -41,17 +41,18 @@ impl Follower {
         if let Some(denied) = self.denied.take_if(|_| result.files.is_empty()) {
             return Err(denied);
         }
-        let path = self.settings.path.clone();
-        let had_problem = std::mem::replace(&mut self.reported.search, result.files.is_empty() || result.too_many);
+        let (path, too_many) = (self.settings.path.clone(), result.beyond_limit > 0);
+        self.report_unread(result.beyond_limit, now);
+        let had_problem = std::mem::replace(&mut self.reported.search, result.files.is_empty() || too_many);
         if result.files.is_empty() {
             self.report_problem(&path, "matches no log file yet; waiting for the first one");
-        } else if result.too_many {
+        } else if too_many {
             let limit = search::FILE_LIMIT;
             self.report_problem(&path, &format!("matches more than {limit} files; the others are not read"));
         } else if had_problem {
             self.clear_problem(&path);
         }
-        if is_first && !self.is_resumed && result.too_many && self.settings.from == StartFrom::End {
+        if is_first && !self.is_resumed && too_many && self.settings.from == StartFrom::End {
             self.first_start = Some(now.at);
         }
         self.compare(result.files, now, is_first);

@@ -60,7 +60,7 @@ pub(crate) struct Follower {
     pub(super) moved: Option<Supply>,
     /// The time of the next check for a moved log.
     next_move_check: Duration,
-    /// The gaps for the next batch.
+    /// The gaps and reports for the next batch.
     pub(super) gaps: Vec<Signal>,
     /// The last file or folder without permission.
     pub(super) denied: Option<SourceError>,
@@ -154,12 +154,30 @@ impl Follower {
         }
         // The very first batch always has a cursor, so that lines written before a restart are not skipped.
         if batch.bytes > 0 || (is_first && !self.is_resumed) {
-            let open = self.files.iter().map(|file| &file.position);
-            batch.cursor = Some(Positions::to_cursor(self.closed.iter().chain(open), &self.finished, self.first_start));
+            batch.cursor = Some(self.cursor());
             self.is_resumed = true;
         }
         self.last_batch_length = batch.signals.len();
         Ok(batch)
+    }
+
+    pub(crate) fn cursor(&self) -> Cursor {
+        let open = self.files.iter().map(|file| &file.position);
+        Positions::to_cursor(self.closed.iter().chain(open), &self.finished, self.first_start)
+    }
+
+    pub(crate) fn has_searched(&self) -> bool {
+        self.last_search.is_some()
+    }
+
+    /// Returns whether both have read the same files equally far.
+    pub(crate) fn has_position_of(&self, other: &Self) -> bool {
+        let is_same = |(own, other): (&LogFile, &LogFile)| {
+            let (own, other) = (&own.position, &other.position);
+            (&own.path, own.offset, own.sent) == (&other.path, other.offset, other.sent)
+                && own.inode.may_be_same(other.inode)
+        };
+        self.files.len() == other.files.len() && self.files.iter().zip(&other.files).all(is_same)
     }
 
     /// Returns whether there is nothing to do unless a file changes.

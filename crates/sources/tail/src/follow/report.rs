@@ -8,17 +8,18 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::error::describe;
-use tidegate_event::internal::{LOGS_PART, LOGS_READABLE};
+use tidegate_event::internal::{LOGS_PART, LOGS_READABLE, LossReport};
 use tidegate_event::{Sample, Signal};
 use tidegate_source::{SourceError, SourceErrorKind};
 
-use super::follower::Follower;
+use super::follower::{Follower, Now};
 use crate::search::FileOrder;
 
 /// The most reported problems kept.
 const LIMIT: usize = 256;
 /// After this time, a full list of reported problems is cleared, so that new ones can be reported.
 const REPORT_AGAIN_AFTER: Duration = Duration::from_hours(1);
+const REPORT_UNREAD_EVERY: Duration = Duration::from_mins(1);
 
 /// The problems that were reported.
 #[derive(Debug, Default)]
@@ -32,6 +33,8 @@ pub(super) struct Reported {
     pub(super) compressed: bool,
     /// The last search found no file or too many.
     pub(super) search: bool,
+    /// The number of files beyond the limit in the last report, and its time.
+    unread: (usize, Duration),
     /// The most folders that had a log at the same time.
     pub(super) folders: usize,
     /// The files and directories that the last search could not open.
@@ -75,6 +78,17 @@ impl Follower {
         }
         let resource = self.settings.resource.clone().with_part(LOGS_PART);
         Sample::new(LOGS_READABLE, resource, 1.0, "1", at).ok().map(Signal::from)
+    }
+
+    /// Reports the files beyond the limit regularly, and once when there are none any more.
+    pub(super) fn report_unread(&mut self, files: usize, now: Now) {
+        let (before, at) = self.reported.unread;
+        let is_due = now.since_start.saturating_sub(at) >= REPORT_UNREAD_EVERY;
+        if (files > 0) != (before > 0) || (files > 0 && is_due) {
+            self.reported.unread = (files, now.since_start);
+            let report = LossReport::Files { source: self.settings.name.as_str().into() };
+            self.gaps.extend(report.to_sample(self.settings.resource.clone(), files as u64, now.at).map(Signal::from));
+        }
     }
 
     pub(super) fn clear_problem(&mut self, path: &Path) {

@@ -347,7 +347,9 @@ fn position_in_a_deleted_file_is_kept_for_an_hour() {
 
 #[cfg(unix)]
 #[test]
-fn too_many_files_begin_at_their_end_only_if_configured() {
+fn too_many_files_are_reported_and_begin_at_their_end_only_if_configured() {
+    use tidegate_event::internal::LossReport;
+
     for from in [StartFrom::Beginning, StartFrom::End] {
         let mut fixture = Fixture::starting_from(from);
         let first = fixture.path("log20260724.json");
@@ -355,7 +357,12 @@ fn too_many_files_begin_at_their_end_only_if_configured() {
         for number in 0..crate::search::FILE_LIMIT {
             fs::hard_link(&first, fixture.path(&format!("log20260724_{number:03}.json"))).expect("a link");
         }
-        fixture.run(1);
+        let batch = fixture
+            .follower
+            .read_batch(Now { at: DateTime::UNIX_EPOCH, since_start: Duration::ZERO })
+            .expect("a batch");
+        let is_report = |signal: &Signal| matches!(signal, Signal::Event(Event::Metric(sample)) if LossReport::of(sample).is_some() && sample.value().to_bits() == 1.0_f64.to_bits());
+        assert!(batch.signals.iter().any(is_report), "one file is not read");
         assert_eq!(fixture.follower.first_start.is_some(), from == StartFrom::End);
     }
 }

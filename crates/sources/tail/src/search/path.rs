@@ -59,8 +59,8 @@ pub(crate) struct SearchResult {
     pub(crate) folders: Vec<PathBuf>,
     /// Some files are links or have several names.
     pub(crate) has_links: bool,
-    /// There are more than [`FILE_LIMIT`] files, or matching entries of one folder.
-    pub(crate) too_many: bool,
+    /// The number of files beyond [`FILE_LIMIT`]. A directory beyond that many entries of its parent counts as one.
+    pub(crate) beyond_limit: usize,
     /// A compressed file that matches. Such files are skipped.
     pub(crate) compressed: Option<PathBuf>,
 }
@@ -180,9 +180,9 @@ impl SearchPath {
 }
 
 impl SearchResult {
-    /// Returns whether another file can be added. Records that there are too many otherwise.
+    /// Returns whether another file can be added. Counts it otherwise.
     fn has_room(&mut self) -> bool {
-        self.too_many |= self.files.len() == FILE_LIMIT;
+        self.beyond_limit += usize::from(self.files.len() == FILE_LIMIT);
         self.files.len() < FILE_LIMIT
     }
 
@@ -230,7 +230,7 @@ fn children(folder: &Path, result: &mut SearchResult, matches: impl Fn(&Child) -
             };
             let mut matching = entries.filter_map(Result::ok).map(child).filter(matches);
             let found = matching.by_ref().take(FILE_LIMIT).collect();
-            result.too_many |= matching.next().is_some();
+            result.beyond_limit += matching.count();
             found
         }
         Err(error) => {

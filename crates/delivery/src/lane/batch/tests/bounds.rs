@@ -122,3 +122,21 @@ fn dead_letters_that_wait_to_be_saved_are_bounded() {
     assert_eq!(rig.state.len(), rejected, "each is buried");
     assert!(rig.lane.room() > 0);
 }
+
+#[test]
+fn by_default_samples_expire_after_a_day_and_lines_never() {
+    let mut rig =
+        Rig::with(Profile::new("archive").with_batch(9), Policy::new().with_linger(Duration::from_hours(100)));
+    for first in [1, 4] {
+        let events = [event(sample::log("a")), event(sample::metric("load", 1.0)), event(sample::log("b"))];
+        rig.lane.offer_batch(Position::new(first), EventBatch::divide(events).remove(0), rig.now);
+        rig.pass(12 * 3_600_000 + 1);
+        rig.rest();
+    }
+    assert_eq!(rig.lane.lost(), 1);
+    rig.pass(30 * 24 * 3_600_000);
+    let sent = rig.sent();
+    assert_eq!((sent.said(), rig.lane.lost()), (["a", "b", "a", "b"].map(String::from).into(), 2));
+    rig.accept(&sent);
+    assert_eq!(rig.lane.waiting_bytes(), 0);
+}
