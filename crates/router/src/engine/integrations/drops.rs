@@ -59,6 +59,11 @@ impl Drops {
         Self::add(before, count, true, now)
     }
 
+    /// Returns the same drops, whose quiet time begins again.
+    pub(super) fn prolonged(self, now: DateTime<Utc>) -> Self {
+        Self { last: now, is_ongoing: false, ..self }
+    }
+
     pub(in crate::engine) fn count(&self) -> f64 {
         self.count
     }

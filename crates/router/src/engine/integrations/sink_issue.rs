@@ -79,7 +79,9 @@ pub(super) fn check(
     clock_offset: TimeDelta,
 ) -> Vec<(IssueKey, Condition)> {
     let lost = state.batch.as_ref().map_or(0, BatchLane::lost);
-    state.issue.drops = Drops::after(state.issue.drops, lost.saturating_sub(state.issue.lost), now);
+    // The alert of an outage keeps the count of all its drops.
+    let of_outage = state.issue.drops.filter(|_| state.gate.is_unavailable(now)).map(|drops| drops.prolonged(now));
+    state.issue.drops = Drops::after(state.issue.drops, lost.saturating_sub(state.issue.lost), now).or(of_outage);
     state.issue.lost = lost;
     let (discarded, response) = state.batch.as_ref().map_or((0, ""), BatchLane::discarded);
     state.issue.drops = Drops::after_discard(state.issue.drops, discarded.saturating_sub(state.issue.discarded), now);

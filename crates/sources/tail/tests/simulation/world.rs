@@ -33,6 +33,8 @@ pub(crate) struct Received {
     pub(crate) detected: Vec<u64>,
     /// The number of dropped lines in each alert.
     pub(crate) reported: BTreeMap<EpisodeId, f64>,
+    /// The causes of all alerts, for the message of a failed test.
+    pub(crate) causes: Vec<String>,
     /// The source of the running central agent.
     agents: Option<Agents>,
     /// Whether the node agent sends the requests of version 0.1.7.
@@ -68,6 +70,7 @@ impl Sink for Outside {
                 }
                 Event::Log(line) => received.delivered.push(number(line)),
                 Event::Issue(issue) => {
+                    received.causes.push(format!("{} {}: {}", issue.at, issue.key.id(), issue.cause));
                     // An integration that is also unavailable has the count only in its cause.
                     let in_cause = || issue.cause.split_once("up to ")?.1.split('.').next()?.parse().ok();
                     let count = issue.evidence.first().map(|count| count.value).or_else(in_cause);
