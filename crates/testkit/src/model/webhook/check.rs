@@ -13,8 +13,8 @@ use crate::model::http::header;
 
 /// The maximum age of a signature.
 const TOLERANCE: TimeDelta = TimeDelta::minutes(5);
-/// The recommended maximum size of a batch in bytes. A single item may be larger.
-const LARGE: usize = 20_000;
+/// The largest batch that the sink sends with its defaults, in bytes. A single item may be larger.
+const LARGE: usize = 512 * 1024;
 
 /// A violation of the specification.
 #[derive(Debug)]

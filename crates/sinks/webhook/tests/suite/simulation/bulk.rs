@@ -88,6 +88,8 @@ fn delivers_ten_thousand_lines_once_and_in_order_despite_faults() {
         for body in bodies {
             let numbers: Vec<usize> = body["data"]["logs"].as_array().expect("a batch").iter().map(number).collect();
             assert!(numbers.is_sorted(), "seed {seed}: a batch out of order: {numbers:?}");
+            let (size, is_first_attempt) = (body.to_string().len(), next > 0 && numbers[0] == next);
+            assert!(size <= 20_000 || is_first_attempt, "seed {seed}: {size} bytes at the start or after a failure");
             // A batch may repeat lines of earlier attempts, but never skips any.
             for number in numbers {
                 assert!(number <= next, "seed {seed}: {number} was sent before {next}");
