@@ -88,8 +88,10 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
     let received = |text: &str| webhook.messages().iter().any(|message| message.data.to_string().contains(text));
     wait_until("the silent node", || received("The agent has sent no current data since")).await;
     assert_eq!(opened("The agent on node never of cluster orders sends no data"), 1);
-    let status = central_site.succeed(&["status"]);
-    assert_contains(&status, &["Node agents:\n  orders/a: last report ", "\n  orders/never: no report yet\n"]);
+    // On a busy machine, that alert can be from one of the kills.
+    let is_listed_first = || central_site.succeed(&["status"]).contains("Node agents:\n  orders/a: last report ");
+    wait_until("the silent node at the top of the list", is_listed_first).await;
+    assert_contains(&central_site.succeed(&["status"]), &["\n  orders/never: no report yet\n"]);
     let status: serde_json::Value = serde_json::from_str(&central_site.succeed(&["status", "--json"])).expect("JSON");
     assert_eq!([0, 1].map(|index| status["node_agents"][index]["last_report_at"].is_string()), [true, false]);
 
