@@ -67,11 +67,11 @@ impl Losses {
         self.0.get(reader).cloned().unwrap_or_default()
     }
 
-    /// Returns the losses that a reader has not passed yet.
+    /// Returns the losses that a reader has not passed yet, or would find again after a restart.
     pub(crate) fn ahead_of(&self, readers: &[LogReader]) -> Self {
         let ahead = |reader: &LogReader| {
             let mut losses = self.0.get(&reader.name)?.clone();
-            losses.retain(|loss| loss.end > reader.delivered);
+            losses.retain(|loss| loss.end > reader.saved);
             (!losses.is_empty()).then(|| (reader.name.clone(), losses))
         };
         Self(readers.iter().filter_map(ahead).collect())
@@ -81,7 +81,7 @@ impl Losses {
     fn add(&mut self, reader: &LogReader, position: Position, event: &Event) {
         let (kind, end) = (BulkKind::of(event), position.after(1));
         let losses = self.0.entry(reader.name.clone()).or_default();
-        let last = losses.iter_mut().rfind(|loss| loss.kind == kind);
+        let last = losses.iter_mut().rfind(|loss| loss.kind == kind && loss.end > reader.delivered);
         match last.filter(|last| last.end <= position && (last.first >= reader.read || position < reader.read)) {
             Some(last) => (last.end, last.count) = (end, last.count + 1),
             None => losses.push(Loss { kind, first: position, end, count: 1, resource: event.resource().clone() }),

@@ -70,6 +70,8 @@ impl fmt::Debug for Selection {
 pub struct LogReader {
     pub name: Name,
     pub selection: Arc<Selection>,
+    /// It continues at this position after a restart.
+    pub saved: Position,
     /// It has delivered its events before this position.
     pub delivered: Position,
     /// It has its events before this position in memory.

@@ -110,7 +110,13 @@ impl Additions {
         let names =
             self.awaited.iter().filter(|(_, one)| one.has_lines).filter_map(|(key, _)| key.strip_prefix(INTEGRATIONS));
         let (delivered, read) = (Position::START, Position::START);
-        names.map(move |name| LogReader { name: name.into(), selection: Selection::all(), delivered, read })
+        names.map(move |name| LogReader {
+            name: name.into(),
+            selection: Selection::all(),
+            saved: delivered,
+            delivered,
+            read,
+        })
     }
 
     pub(super) fn awaited_sources(&self) -> impl Iterator<Item = Name> {

@@ -9,7 +9,7 @@ use tidegate_event::internal::{LossReport, as_catching_up};
 use tidegate_event::{IssueKey, Name, Reading, Resource, Sample, Severity};
 
 use super::effects::Effects;
-use super::integrations::Drops;
+use super::integrations::{Drops, SavedDrops, Totals};
 use super::issues::plain;
 use crate::{SINK_UNAVAILABLE, SOURCE_UNAVAILABLE};
 
@@ -26,19 +26,21 @@ pub(super) struct LogLosses {
     lines: HashMap<IssueKey, Drops>,
     /// With the time of the last report.
     files: HashMap<IssueKey, DateTime<Utc>>,
-    /// The IDs and totals of the last reports about lines.
-    totals: VecDeque<(Name, f64)>,
+    /// The last reports about lines: the key of their issue, their ID and their total.
+    totals: VecDeque<(IssueKey, Name, u64)>,
 }
 
 impl LogLosses {
     /// Continues the open issues.
-    pub(super) fn restore(ledger: &Ledger, now: DateTime<Utc>) -> Self {
+    pub(super) fn restore(ledger: &Ledger, saved: &mut SavedDrops, now: DateTime<Utc>) -> Self {
         let mut losses = Self::default();
         for issue in ledger.open().filter(|issue| !issue.waits_to_close()) {
             let has = |name: &str| issue.evidence.iter().any(|reading| *reading.name == *name);
             match &**issue.key.kind() {
                 SINK_UNAVAILABLE | SOURCE_UNAVAILABLE if has(DROPPED_EVENTS) && name_and_node(&issue.key).is_some() => {
-                    losses.lines.extend(Drops::of_issue(issue, now).map(|drops| (plain(&issue.key), drops)));
+                    let (key, Some((drops, totals))) = (plain(&issue.key), saved.take(issue, now)) else { continue };
+                    losses.totals.extend(totals.into_iter().map(|(id, total)| (key.clone(), id, total)));
+                    losses.lines.insert(key, drops);
                 }
                 SOURCE_UNAVAILABLE if has(UNREAD_FILES) => _ = losses.files.insert(plain(&issue.key), now),
                 _ => {}
@@ -53,60 +55,60 @@ impl LogLosses {
     }
 
     pub(super) fn take(&mut self, report: LossReport, sample: &Sample, now: DateTime<Utc>) -> Effects {
-        Effects::of_reports(match report {
+        match report {
             LossReport::Lines { integration, id } => {
-                self.add_lines(&key(SINK_UNAVAILABLE, &integration, &sample.resource), id, sample, now)
+                self.add_lines(&key(SINK_UNAVAILABLE, &integration, &sample.resource), id, sample.value(), now)
             }
-            LossReport::Rotated { source, id } => self.add_lines(
-                &key(SOURCE_UNAVAILABLE, &format!("{source} (rotated files)"), &sample.resource),
-                id,
-                sample,
-                now,
-            ),
+            LossReport::Rotated { source, id } => {
+                let key = key(SOURCE_UNAVAILABLE, &format!("{source} (rotated files)"), &sample.resource);
+                self.add_lines(&key, id, sample.value(), now)
+            }
             LossReport::Files { source } => {
                 let key = key(SOURCE_UNAVAILABLE, &source, &sample.resource);
-                if sample.value() > 0.0 {
+                Effects::of_reports(if sample.value() > 0.0 {
                     self.files.insert(key.clone(), now);
                     Some((key, Condition::Met(unread_files(&source, sample))))
                 } else {
                     self.files
                         .remove(&key)
                         .map(|_| (key, Condition::cleared(format!("Source {source} reads all its files."))))
-                }
+                })
             }
-        })
+        }
     }
 
-    fn add_lines(
-        &mut self,
-        key: &IssueKey,
-        id: Name,
-        sample: &Sample,
-        now: DateTime<Utc>,
-    ) -> Option<(IssueKey, Condition)> {
-        let new = self.new_lines(id, sample.value());
-        let drops = Drops::after(self.lines.get(key).copied(), new, now).filter(|_| new > 0)?;
+    fn add_lines(&mut self, key: &IssueKey, id: Name, total: f64, now: DateTime<Utc>) -> Effects {
+        let new = self.new_lines(key, id, total);
+        let Some(drops) = Drops::after(self.lines.get(key).copied(), new, now).filter(|_| new > 0) else {
+            return Effects::default();
+        };
         self.lines.insert(key.clone(), drops);
-        Some(dropped_lines(key, drops))
+        let totals = self.totals.iter().filter(|(of, ..)| of == key).map(|(_, id, total)| (id.clone(), *total));
+        let change = SavedDrops::change(key, Some(drops), totals.collect());
+        Effects { changes: vec![change], ..Effects::of_reports([dropped_lines(key, drops)]) }
     }
 
     /// Returns the lines that a report adds to the earlier ones with its ID.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
-    fn new_lines(&mut self, id: Name, total: f64) -> u64 {
-        let known = self.totals.iter().position(|(known, _)| *known == id).and_then(|at| self.totals.remove(at));
-        let before = known.map_or(0.0, |(_, total)| total);
+    fn new_lines(&mut self, key: &IssueKey, id: Name, total: f64) -> u64 {
+        let total = total as u64;
+        let known = self.totals.iter().position(|(_, known, _)| *known == id).and_then(|at| self.totals.remove(at));
+        let before = known.map_or(0, |(.., total)| total);
         self.totals.truncate(KNOWN_REPORTS - 1);
-        self.totals.push_front((id, total.max(before)));
-        (total - before) as u64
+        self.totals.push_front((key.clone(), id, total.max(before)));
+        total.saturating_sub(before)
     }
 
     /// Ends the escalation of issues without new losses, and closes them later.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
-        let mut reports = Vec::new();
+        let (mut reports, mut changes) = (Vec::new(), Vec::new());
         self.lines.retain(|key, drops| {
             let next = Drops::after(Some(*drops), 0, now);
             match next {
-                None => reports.push((key.clone(), drops.cleared("No further log lines were lost"))),
+                None => {
+                    reports.push((key.clone(), drops.cleared("No further log lines were lost")));
+                    changes.push(SavedDrops::change(key, None, Totals::new()));
+                }
                 Some(next) if next == *drops => {}
                 Some(next) => {
                     *drops = next;
@@ -119,7 +121,7 @@ impl LogLosses {
         reports
             .extend(unreported.map(|(key, _)| (key, Condition::cleared("The source no longer reports unread files."))));
         reports.sort_by_cached_key(|(key, _)| key.id());
-        Effects::of_reports(reports)
+        Effects { changes, ..Effects::of_reports(reports) }
     }
 }
 

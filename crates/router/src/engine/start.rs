@@ -60,7 +60,7 @@ impl Engine {
             additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
         let history = History::load(&mut parts, &mut saved).await?;
         let issues = Issues::load(&mut parts, &handle, &mut saved, history.deleted()).await?;
-        let (integrations, deletions) =
+        let (mut integrations, deletions) =
             Integrations::restore(&mut parts, stores.clone(), &saved.events, issues.ledger(), issues.shard()).await?;
         let mutes = Mutes::load(&*stores.state, parts.mute_windows).await;
         let is_shared = parts.shard.is_some();
@@ -73,7 +73,7 @@ impl Engine {
         sources.restore(&saved, marks, issues.was_shared()).map_err(unreadable)?;
         let mut engine = Self {
             sources,
-            log_losses: LogLosses::restore(issues.ledger(), clocks.steady.now()),
+            log_losses: LogLosses::restore(issues.ledger(), &mut integrations.saved_drops, clocks.steady.now()),
             issues,
             history,
             rounds: ClusterRounds::default(),

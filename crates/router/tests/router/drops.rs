@@ -1,5 +1,6 @@
 //! An integration that falls behind with its logs.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_event::internal::LossReport;
@@ -185,4 +186,50 @@ async fn reported_losses_count_once_and_close_after_a_restart_too() {
     assert_eq!(issues, expected);
     wait(910).await;
     assert_eq!(issue(&router).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn count_of_reported_losses_stays_exact_through_a_kill() {
+    // After the kill, the node sends nothing, repeats its report, or has lost more.
+    for (later, expected) in [(None, "7"), (Some(7), "7"), (Some(9), "9")] {
+        let setup = Setup::new(Response::Accept);
+        let report = |count| {
+            let report = LossReport::Lines { integration: "central".into(), id: "1".into() };
+            report.to_sample(resource("db1"), count, setup.world.now()).expect("finite").into()
+        };
+        let router = run(setup.router(Policy::new())).await;
+        router.publish(report(5)).await;
+        router.publish(report(7)).await;
+        wait(1).await;
+        router.crash().await;
+        let router = run(setup.router(Policy::new())).await;
+        if let Some(count) = later {
+            router.publish(report(count)).await;
+        }
+        wait(400).await;
+        let cause = issue(&router).await.expect("an issue").cause;
+        assert!(cause.ends_with(&format!("Lost lines: {expected}.")), "{later:?}: {cause}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn count_of_an_outage_stays_exact_through_restarts() {
+    let setup = Setup::new(Response::Fail(SinkErrorKind::Unreachable));
+    let (log, mut published) = (Arc::new(MemoryLog::bounded(10_000)), 0);
+    let start = || run(setup.router(Policy::new()).with_storage(Arc::clone(&log), setup.world.state.clone()));
+    for lines in [200, 0, 300, 0] {
+        let router = start().await;
+        for _ in 0..lines {
+            router.publish(setup.world.line("a line")).await;
+        }
+        published += lines;
+        wait(600).await;
+        router.crash().await;
+    }
+    setup.archive.always(Response::Accept);
+    let router = start().await;
+    wait(400).await;
+    let lost = published - setup.archive.accepted().iter().filter(|text| *text == "a line").count();
+    let cause = issue(&router).await.expect("an issue").cause;
+    assert!(cause.ends_with(&format!("up to {lost}.")), "{lost} were lost: {cause}");
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::LossReport;
-use tidegate_event::{Event, Resource};
+use tidegate_event::{Event, Name, Resource};
 use tidegate_store::{BulkKind, EventBatch, LogReader, Loss, Position};
 
 use super::BatchLane;
@@ -53,7 +53,8 @@ impl BatchLane {
     #[doc(hidden)]
     pub fn reader(&self) -> LogReader {
         let (name, selection) = (self.integration.clone(), Arc::clone(&self.selection));
-        LogReader { name, selection, delivered: self.cursor(), read: self.read_to() }
+        let delivered = self.cursor();
+        LogReader { name, selection, saved: self.durable.unwrap_or(delivered), delivered, read: self.read_to() }
     }
 
     /// Returns the position before which it does not need to read the log again.
@@ -86,15 +87,24 @@ impl BatchLane {
         self.lost - before
     }
 
+    /// Returns the ID of each loss that the bulk log still lists, and its part of [`lost`](Self::lost).
+    #[doc(hidden)]
+    pub fn loss_totals(&self) -> Vec<(Name, u64)> {
+        self.losses.known.iter().map(|(first, known)| (self.loss_id(*first), known.lost)).collect()
+    }
+
+    fn loss_id(&self, first: Position) -> Name {
+        format!("{:x}/{first}", self.log.unwrap_or_default()).into()
+    }
+
     /// Queues a report for the central agent. It holds the cursor back, so that a restart finds the loss again.
     fn report_loss(&mut self, first: Position, count: u64, node: Resource, now: DateTime<Utc>) {
         if !self.profile.forwards() {
             return;
         }
-        let id = format!("{:x}/{first}", self.log.unwrap_or_default());
+        let id = self.loss_id(first);
         let state = RunState::new(Origin::LossReport(self.ids.of(format!("loss/{id}/{count}"))), false, now);
-        let report =
-            LossReport::Lines { integration: self.integration.clone(), id: id.into() }.to_sample(node, count, now);
+        let report = LossReport::Lines { integration: self.integration.clone(), id }.to_sample(node, count, now);
         for batch in EventBatch::divide(report.map(|sample| Arc::new(sample.into()))) {
             self.enqueue(Run::new(self.position, batch, state));
         }

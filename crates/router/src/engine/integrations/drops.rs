@@ -1,9 +1,13 @@
 //! The logs and metrics that an integration has dropped recently.
 
+mod saved;
+
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{DROPPED_EVENTS, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueEvent, Name, Reading, Severity, figure};
+
+pub(in crate::engine) use self::saved::{SavedDrops, Totals};
 
 /// The time without a drop that ends the problem.
 const QUIET: TimeDelta = TimeDelta::minutes(15);
@@ -24,8 +28,8 @@ pub(in crate::engine) struct Drops {
 }
 
 impl Drops {
-    /// Continues an issue from before a restart; `None` if it is not about drops.
-    pub(in crate::engine) fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
+    /// Returns the drops that an issue shows; `None` if it is not about drops.
+    fn of_issue(issue: &IssueEvent, now: DateTime<Utc>) -> Option<Self> {
         let is_partial_success = issue.severity < Severity::Error;
         Some(Self {
             count: dropped_events(issue)?,

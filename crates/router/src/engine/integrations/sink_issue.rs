@@ -1,12 +1,13 @@
 //! The issue for an integration that is unavailable, or drops logs or metrics.
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::BatchLane;
+use tidegate_delivery::{BatchLane, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::internal::{TENANT_LABEL, as_catching_up, as_replaced, with_source_labels};
 use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
+use tidegate_store::Change;
 
-use super::drops::Drops;
+use super::drops::{Drops, SavedDrops, Totals};
 use super::state::IntegrationState;
 use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
 
@@ -20,6 +21,8 @@ pub(super) struct SinkIssue {
     lost: u64,
     /// The lane's count of discarded events at the last check.
     discarded: u64,
+    /// The losses that `drops` has from before a restart. The new lane may find them again.
+    counted: Totals,
 }
 
 #[derive(Clone, PartialEq)]
@@ -33,16 +36,44 @@ enum Report {
 
 impl SinkIssue {
     /// Continues the `open` issue at the first check.
-    pub(super) fn restore<'a>(&mut self, open: impl FnOnce() -> Option<&'a IssueEvent>, now: DateTime<Utc>) {
-        if self.reported.is_none() {
-            let open = open();
-            let saved = open.filter(|issue| !issue.waits_to_close()).and_then(|issue| Drops::of_issue(issue, now));
-            // After a reload, it has the drops with their exact times.
-            self.drops = self.drops.or(saved);
-            let other = if open.is_some() { Report::WasUnavailable } else { Report::Working };
-            self.reported = Some(saved.and(self.drops).map_or(other, Report::Dropping));
+    pub(super) fn restore<'a>(
+        &mut self,
+        open: impl FnOnce() -> Option<&'a IssueEvent>,
+        saved: &mut SavedDrops,
+        now: DateTime<Utc>,
+    ) {
+        if self.reported.is_some() {
+            return;
         }
+        let Some(open) = open() else {
+            self.reported = Some(Report::Working);
+            return;
+        };
+        let (saved, totals) =
+            Some(open).filter(|open| !open.waits_to_close()).and_then(|open| saved.take(open, now)).unzip();
+        self.counted = totals.unwrap_or_default();
+        // After a reload, it has the drops with their exact times.
+        self.drops = self.drops.or(saved);
+        let shown = saved.and(self.drops).filter(|_| dropped_events(open).is_some());
+        self.reported = Some(shown.map_or(Report::WasUnavailable, Report::Dropping));
     }
+}
+
+/// Adds the new drops of an integration. Returns the change of their record.
+pub(super) fn count_drops(state: &mut IntegrationState, now: DateTime<Utc>) -> Option<Change> {
+    let (issue, lane) = (&mut state.issue, state.batch.as_ref());
+    let (before, totals) = (issue.drops, lane.map(BatchLane::loss_totals).unwrap_or_default());
+    for (id, counted) in std::mem::take(&mut issue.counted) {
+        issue.lost += totals.iter().find(|(found, _)| *found == id).map_or(0, |(_, total)| counted.min(*total));
+    }
+    let (lost, discarded) = lane.map_or((0, 0), |lane| (lane.lost(), lane.discarded().0));
+    // The alert of an outage keeps the count of all its drops.
+    let of_outage = before.filter(|_| state.gate.is_unavailable(now)).map(|drops| drops.prolonged(now));
+    let drops = Drops::after(before, lost.saturating_sub(issue.lost), now).or(of_outage);
+    issue.drops = Drops::after_discard(drops, discarded.saturating_sub(issue.discarded), now);
+    (issue.lost, issue.discarded) = (lost, discarded);
+    let has_changed = issue.drops.map(|drops| drops.count()) != before.map(|drops| drops.count());
+    has_changed.then(|| SavedDrops::change(&issue_key(state.integration.name()), issue.drops, totals))
 }
 
 /// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.
@@ -78,14 +109,6 @@ pub(super) fn check(
     now: DateTime<Utc>,
     clock_offset: TimeDelta,
 ) -> Vec<(IssueKey, Condition)> {
-    let lost = state.batch.as_ref().map_or(0, BatchLane::lost);
-    // The alert of an outage keeps the count of all its drops.
-    let of_outage = state.issue.drops.filter(|_| state.gate.is_unavailable(now)).map(|drops| drops.prolonged(now));
-    state.issue.drops = Drops::after(state.issue.drops, lost.saturating_sub(state.issue.lost), now).or(of_outage);
-    state.issue.lost = lost;
-    let (discarded, response) = state.batch.as_ref().map_or((0, ""), BatchLane::discarded);
-    state.issue.drops = Drops::after_discard(state.issue.drops, discarded.saturating_sub(state.issue.discarded), now);
-    state.issue.discarded = discarded;
     let Some(report) = assess(state, severity, now).filter(|report| state.issue.reported.as_ref() != Some(report))
     else {
         return Vec::new();
@@ -117,6 +140,7 @@ pub(super) fn check(
             findings
         }
         (Report::Dropping(drops), _) => {
+            let response = state.batch.as_ref().map_or("", |lane| lane.discarded().1);
             let key = if drops.is_ongoing { key } else { as_catching_up(key) };
             vec![(
                 key.with_began_at(drops.since + clock_offset),

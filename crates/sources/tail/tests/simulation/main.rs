@@ -80,9 +80,7 @@ async fn play(seed: u64) -> usize {
     // One segment takes new events, and another one is dropped as a whole.
     let has_reached_limit = most_waiting * LINE_BYTES > bulk_size * 5 / 8;
     assert!(has_reached_limit || (lost == 0 && reported == 0.0), "seed {seed}: {lost} lost, {reported} reported");
-    // A restart can forget the latest count of an open alert.
-    let least = if has_restarted { lost.min(1) } else { lost };
-    assert!(reported >= least as f64, "seed {seed}: {lost} lost, but the alerts are {:#?}", received.causes);
+    assert!(reported >= lost as f64, "seed {seed}: {lost} lost, but the alerts are {:#?}", received.causes);
     let detected: BTreeSet<u64> = received.detected.iter().copied().collect();
     assert!(detected.is_superset(&arrived), "seed {seed}: the detectors see each line");
     assert!(has_restarted || detected.len() == received.detected.len(), "seed {seed}: they see no line twice");

@@ -33,6 +33,7 @@ fn reader(kind: BulkKind, cluster: &'static str) -> LogReader {
     LogReader {
         name: format!("{kind:?} {cluster}").into(),
         selection,
+        saved: Position::START,
         delivered: Position::START,
         read: Position::START,
     }
