@@ -139,7 +139,9 @@ impl Engine {
         if let Signal::Event(Event::Metric(sample)) = &signal
             && let Some(report) = LossReport::of(sample)
         {
-            return self.step(|engine| engine.log_losses.take(report, sample, engine.clocks.steady.now()));
+            self.step(|engine| engine.log_losses.take(report, sample, engine.clocks.steady.now()));
+            // The node agent forgets its report when it is confirmed.
+            return self.storage.add(self.saved_drops.update(self.log_losses.drop_counts(), &self.issues));
         }
         if let Signal::Event(Event::Notification(notification)) = &mut signal {
             let known = self.issues.latest().notifications;

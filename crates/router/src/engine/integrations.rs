@@ -42,7 +42,7 @@ use tokio::task::{JoinError, JoinSet};
 pub(super) use self::closing::Surroundings;
 pub(super) use self::commands::{NextSave, not_found};
 pub(super) use self::departure::FormerAlerts;
-pub(super) use self::drops::{Drops, SavedDrops, Totals};
+pub(super) use self::drops::{DropCount, Drops, SavedDrops, Totals};
 use self::links::Links;
 use self::open_issues::OpenIssues;
 use self::parties::{Parties, Party};
@@ -99,8 +99,6 @@ pub(super) struct Integrations {
     deleted_with: BTreeMap<Name, u64>,
     /// The open groups of the integrations that it lacks, during a takeover.
     unclaimed_groups: SavedGroups,
-    /// The drops of the open issues, until their owners continue them.
-    pub(super) saved_drops: SavedDrops,
     /// Whether remedies can name the commands of the agent.
     has_commands: bool,
     is_stopping: bool,
@@ -120,11 +118,9 @@ impl Integrations {
         let mut deletions = Vec::new();
         let removed = RemovedIntegrations::find(&*stores.state, &parts.integrations, events, &mut deletions).await;
         let tenants = TenantPipeline::load(&*stores.state).await;
-        let saved_drops = SavedDrops::load(&*stores.state, ledger, &mut deletions).await;
         let rules = std::mem::take(&mut parts.inhibit_rules);
         let integrations = Self {
             all: Parties::new(tenants.map_err(|error| failed("cannot read the responses of the tenants", error))?),
-            saved_drops: saved_drops.map_err(|error| failed("cannot read the counts of dropped events", error))?,
             changed: BTreeSet::new(),
             has_decided: false,
             open_issues: None,
@@ -330,7 +326,7 @@ impl Integrations {
     }
 
     /// Opens and closes the issues of integrations, and logs a warning for expensive ones.
-    pub(super) fn check(&mut self, issues: &Issues, now: DateTime<Utc>) -> Effects {
+    pub(super) fn check(&mut self, issues: &Issues, saved: &SavedDrops, now: DateTime<Utc>) -> Effects {
         let oldest = self.stores.bulk.oldest().unwrap_or(Position::START);
         let mut effects = Effects::default();
         self.all.wake_if(|party| {
@@ -338,11 +334,11 @@ impl Integrations {
                 state.count_losses(&*self.stores.bulk, now);
                 state.skip_dropped(oldest, self.written_to);
                 let integration = state.integration.name();
-                state.issue.restore(|| issues.find_own(issue_key(integration)), &mut self.saved_drops, now);
+                state.issue.restore(|| issues.find_own(issue_key(integration)), saved, now);
                 if let Some(warning) = state.series.tick(state.integration.sink().profile(), now) {
                     tracing::warn!(%integration, "{warning}");
                 }
-                effects.changes.extend(sink_issue::count_drops(state, now));
+                sink_issue::count_drops(state, now);
             }
             let severities: Vec<_> =
                 party.states().map(|state| sink_issue::severity(state, party.states(), now)).collect();
@@ -352,6 +348,11 @@ impl Integrations {
             false
         });
         effects
+    }
+
+    /// Returns the drops of the integrations that have any.
+    pub(super) fn drop_counts(&self) -> impl Iterator<Item = DropCount> {
+        self.all.values().filter_map(sink_issue::drop_count)
     }
 
     /// Limits the memory of the lanes, and wakes those that need a tick. Returns the changes of dead letters and history.

@@ -9,7 +9,7 @@ use tidegate_event::internal::{LossReport, as_catching_up};
 use tidegate_event::{IssueKey, Name, Reading, Resource, Sample, Severity};
 
 use super::effects::Effects;
-use super::integrations::{Drops, SavedDrops, Totals};
+use super::integrations::{DropCount, Drops, SavedDrops, Totals};
 use super::issues::plain;
 use crate::{SINK_UNAVAILABLE, SOURCE_UNAVAILABLE};
 
@@ -32,13 +32,15 @@ pub(super) struct LogLosses {
 
 impl LogLosses {
     /// Continues the open issues.
-    pub(super) fn restore(ledger: &Ledger, saved: &mut SavedDrops, now: DateTime<Utc>) -> Self {
+    pub(super) fn restore(ledger: &Ledger, saved: &SavedDrops, now: DateTime<Utc>) -> Self {
         let mut losses = Self::default();
         for issue in ledger.open().filter(|issue| !issue.waits_to_close()) {
             let has = |name: &str| issue.evidence.iter().any(|reading| *reading.name == *name);
             match &**issue.key.kind() {
                 SINK_UNAVAILABLE | SOURCE_UNAVAILABLE if has(DROPPED_EVENTS) && name_and_node(&issue.key).is_some() => {
-                    let (key, Some((drops, totals))) = (plain(&issue.key), saved.take(issue, now)) else { continue };
+                    let (key, Some((drops, totals))) = (plain(&issue.key), saved.of_issue(issue, now)) else {
+                        continue;
+                    };
                     losses.totals.extend(totals.into_iter().map(|(id, total)| (key.clone(), id, total)));
                     losses.lines.insert(key, drops);
                 }
@@ -55,7 +57,7 @@ impl LogLosses {
     }
 
     pub(super) fn take(&mut self, report: LossReport, sample: &Sample, now: DateTime<Utc>) -> Effects {
-        match report {
+        Effects::of_reports(match report {
             LossReport::Lines { integration, id } => {
                 self.add_lines(&key(SINK_UNAVAILABLE, &integration, &sample.resource), id, sample.value(), now)
             }
@@ -65,27 +67,37 @@ impl LogLosses {
             }
             LossReport::Files { source } => {
                 let key = key(SOURCE_UNAVAILABLE, &source, &sample.resource);
-                Effects::of_reports(if sample.value() > 0.0 {
+                if sample.value() > 0.0 {
                     self.files.insert(key.clone(), now);
                     Some((key, Condition::Met(unread_files(&source, sample))))
                 } else {
                     self.files
                         .remove(&key)
                         .map(|_| (key, Condition::cleared(format!("Source {source} reads all its files."))))
-                })
+                }
             }
-        }
+        })
     }
 
-    fn add_lines(&mut self, key: &IssueKey, id: Name, total: f64, now: DateTime<Utc>) -> Effects {
-        let new = self.new_lines(key, id, total);
-        let Some(drops) = Drops::after(self.lines.get(key).copied(), new, now).filter(|_| new > 0) else {
-            return Effects::default();
+    /// Returns the lost lines of the open issues.
+    pub(super) fn drop_counts(&self) -> Vec<DropCount> {
+        let mut totals: HashMap<_, Totals> = HashMap::new();
+        for (key, id, total) in self.totals.iter().filter(|(key, ..)| self.lines.contains_key(key)) {
+            totals.entry(key).or_default().push((id.clone(), *total));
+        }
+        let count = |(key, drops): (&IssueKey, &Drops)| DropCount {
+            key: key.clone(),
+            drops: *drops,
+            totals: totals.remove(key).unwrap_or_default(),
         };
+        self.lines.iter().map(count).collect()
+    }
+
+    fn add_lines(&mut self, key: &IssueKey, id: Name, total: f64, now: DateTime<Utc>) -> Option<(IssueKey, Condition)> {
+        let new = self.new_lines(key, id, total);
+        let drops = Drops::after(self.lines.get(key).copied(), new, now).filter(|_| new > 0)?;
         self.lines.insert(key.clone(), drops);
-        let totals = self.totals.iter().filter(|(of, ..)| of == key).map(|(_, id, total)| (id.clone(), *total));
-        let change = SavedDrops::change(key, Some(drops), totals.collect());
-        Effects { changes: vec![change], ..Effects::of_reports([dropped_lines(key, drops)]) }
+        Some(dropped_lines(key, drops))
     }
 
     /// Returns the lines that a report adds to the earlier ones with its ID.
@@ -101,14 +113,11 @@ impl LogLosses {
 
     /// Ends the escalation of issues without new losses, and closes them later.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
-        let (mut reports, mut changes) = (Vec::new(), Vec::new());
+        let mut reports = Vec::new();
         self.lines.retain(|key, drops| {
             let next = Drops::after(Some(*drops), 0, now);
             match next {
-                None => {
-                    reports.push((key.clone(), drops.cleared("No further log lines were lost")));
-                    changes.push(SavedDrops::change(key, None, Totals::new()));
-                }
+                None => reports.push((key.clone(), drops.cleared("No further log lines were lost"))),
                 Some(next) if next == *drops => {}
                 Some(next) => {
                     *drops = next;
@@ -121,7 +130,7 @@ impl LogLosses {
         reports
             .extend(unreported.map(|(key, _)| (key, Condition::cleared("The source no longer reports unread files."))));
         reports.sort_by_cached_key(|(key, _)| key.id());
-        Effects { changes, ..Effects::of_reports(reports) }
+        Effects::of_reports(reports)
     }
 }
 

@@ -56,7 +56,7 @@ use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
 use self::history::History;
-use self::integrations::{Finished, Integrations, Surroundings};
+use self::integrations::{Finished, Integrations, SavedDrops, Surroundings};
 use self::issue_counts::IssueCounts;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, alert_size};
 use self::issues::{Configured, Issues};
@@ -84,6 +84,7 @@ pub(crate) struct Engine {
     integrations: Integrations,
     listeners: Listeners,
     log_losses: LogLosses,
+    saved_drops: SavedDrops,
     additions: Additions,
     storage: Storage,
     clocks: Clocks,
@@ -409,9 +410,10 @@ impl Engine {
             self.step(|engine| engine.issues.tick(is_catching_up, date));
             self.step(|engine| engine.sources.check(date));
             self.step(|engine| engine.sources.check_polls(engine.issues.coverage_tracker()));
-            self.step(|engine| engine.integrations.check(&engine.issues, now));
+            self.step(|engine| engine.integrations.check(&engine.issues, &engine.saved_drops, now));
             self.step(|engine| engine.listeners.check());
             self.step(|engine| engine.log_losses.check(now));
+            self.save_drops();
             self.step(|engine| engine.issues.check_alerts(date));
             self.save_progress(false);
         } else {
@@ -453,6 +455,16 @@ impl Engine {
             self.storage.add_later(self.history.save_worst(is_last, self.issues.ledger(), now));
             self.storage.add_later(self.history.take_changes(is_last, now));
         }
+    }
+
+    /// Saves the counts of dropped events, together with the events of their issues.
+    fn save_drops(&mut self) {
+        let counts: Vec<_> = self.integrations.drop_counts().chain(self.log_losses.drop_counts()).collect();
+        // During a takeover, an integration may still come and continue its count.
+        if !self.is_takeover {
+            self.storage.add_later(self.saved_drops.delete_others(&counts));
+        }
+        self.storage.add_later(self.saved_drops.update(counts, &self.issues));
     }
 
     /// Removes the mutes that have ended. If others are active than before, updates the pipeline.

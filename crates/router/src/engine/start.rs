@@ -32,7 +32,7 @@ use super::additions::Additions;
 use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::history::History;
-use super::integrations::{FormerAlerts, Integrations, NextSave};
+use super::integrations::{FormerAlerts, Integrations, NextSave, SavedDrops};
 use super::issue_counts::IssueCounts;
 use super::issues::Issues;
 use super::listeners::Listeners;
@@ -60,7 +60,7 @@ impl Engine {
             additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
         let history = History::load(&mut parts, &mut saved).await?;
         let issues = Issues::load(&mut parts, &handle, &mut saved, history.deleted()).await?;
-        let (mut integrations, deletions) =
+        let (integrations, deletions) =
             Integrations::restore(&mut parts, stores.clone(), &saved.events, issues.ledger(), issues.shard()).await?;
         let mutes = Mutes::load(&*stores.state, parts.mute_windows).await;
         let is_shared = parts.shard.is_some();
@@ -71,9 +71,12 @@ impl Engine {
         let mut storage = Storage::new(stores.clone(), parts.store_location, is_shared, parts.reserve, &handle);
         let unsaved = storage.restore_log_issues(&marks);
         sources.restore(&saved, marks, issues.was_shared()).map_err(unreadable)?;
+        let saved_drops = SavedDrops::load(&*stores.state).await;
+        let saved_drops = saved_drops.map_err(|error| failed("cannot read the counts of dropped events", error))?;
         let mut engine = Self {
             sources,
-            log_losses: LogLosses::restore(issues.ledger(), &mut integrations.saved_drops, clocks.steady.now()),
+            log_losses: LogLosses::restore(issues.ledger(), &saved_drops, clocks.steady.now()),
+            saved_drops,
             issues,
             history,
             rounds: ClusterRounds::default(),

@@ -7,7 +7,7 @@ use tidegate_event::internal::LossReport;
 use tidegate_event::{EventKind, IssueEvent, Severity};
 use tidegate_router::{Integration, Policy, RouteSettings, RouterBuilder, Subscription, failed_integration};
 use tidegate_sink::SinkErrorKind;
-use tidegate_store::MemoryLog;
+use tidegate_store::{Change, MemoryLog, Space, StateStore};
 
 use crate::mock_sink::{MockSink, Response};
 use crate::reloads::reload;
@@ -232,4 +232,28 @@ async fn count_of_an_outage_stays_exact_through_restarts() {
     let lost = published - setup.archive.accepted().iter().filter(|text| *text == "a line").count();
     let cause = issue(&router).await.expect("an issue").cause;
     assert!(cause.ends_with(&format!("up to {lost}.")), "{lost} were lost: {cause}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn count_of_an_earlier_episode_is_ignored_and_deleted() {
+    let setup = Setup::new(Response::Late(Duration::from_secs(20)));
+    let saved = || setup.world.state.load(Space::Catalog, "drops/");
+    let router = setup.overflow().await;
+    let (name, record) = saved().await.expect("readable").pop().expect("a saved count");
+    setup.archive.always(Response::Accept);
+    // The next episode must not count as flapping.
+    wait(2 * 3600).await;
+    assert_eq!((issue(&router).await, saved().await.expect("readable")), (None, Vec::new()));
+
+    setup.archive.always(Response::Fail(SinkErrorKind::Unreachable));
+    router.publish(setup.world.line("a line")).await;
+    wait(400).await;
+    assert_eq!(issue(&router).await.as_ref().and_then(failed_integration).map(|name| &**name), Some("archive"));
+    router.crash().await;
+    // An agent of version 0.1.7 would have left the record.
+    setup.world.state.save(&[Change::put(Space::Catalog, name, record)]).await.expect("saved");
+    setup.archive.always(Response::Accept);
+    let router = run(setup.router(Policy::new())).await;
+    wait(120).await;
+    assert_eq!((issue(&router).await, saved().await.expect("readable")), (None, Vec::new()));
 }

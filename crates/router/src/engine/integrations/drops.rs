@@ -7,7 +7,7 @@ use tidegate_delivery::{DROPPED_EVENTS, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueEvent, Name, Reading, Severity, figure};
 
-pub(in crate::engine) use self::saved::{SavedDrops, Totals};
+pub(in crate::engine) use self::saved::{DropCount, SavedDrops, Totals};
 
 /// The time without a drop that ends the problem.
 const QUIET: TimeDelta = TimeDelta::minutes(15);

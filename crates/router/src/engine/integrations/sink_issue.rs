@@ -5,9 +5,8 @@ use tidegate_delivery::{BatchLane, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::internal::{TENANT_LABEL, as_catching_up, as_replaced, with_source_labels};
 use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
-use tidegate_store::Change;
 
-use super::drops::{Drops, SavedDrops, Totals};
+use super::drops::{DropCount, Drops, SavedDrops, Totals};
 use super::state::IntegrationState;
 use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
 
@@ -21,7 +20,7 @@ pub(super) struct SinkIssue {
     lost: u64,
     /// The lane's count of discarded events at the last check.
     discarded: u64,
-    /// The losses that `drops` has from before a restart. The new lane may find them again.
+    /// The losses that were counted before a restart. The new lane may find them again, and they must not count twice.
     counted: Totals,
 }
 
@@ -39,7 +38,7 @@ impl SinkIssue {
     pub(super) fn restore<'a>(
         &mut self,
         open: impl FnOnce() -> Option<&'a IssueEvent>,
-        saved: &mut SavedDrops,
+        saved: &SavedDrops,
         now: DateTime<Utc>,
     ) {
         if self.reported.is_some() {
@@ -50,7 +49,7 @@ impl SinkIssue {
             return;
         };
         let (saved, totals) =
-            Some(open).filter(|open| !open.waits_to_close()).and_then(|open| saved.take(open, now)).unzip();
+            Some(open).filter(|open| !open.waits_to_close()).and_then(|open| saved.of_issue(open, now)).unzip();
         self.counted = totals.unwrap_or_default();
         // After a reload, it has the drops with their exact times.
         self.drops = self.drops.or(saved);
@@ -59,8 +58,8 @@ impl SinkIssue {
     }
 }
 
-/// Adds the new drops of an integration. Returns the change of their record.
-pub(super) fn count_drops(state: &mut IntegrationState, now: DateTime<Utc>) -> Option<Change> {
+/// Adds the new drops of an integration.
+pub(super) fn count_drops(state: &mut IntegrationState, now: DateTime<Utc>) {
     let (issue, lane) = (&mut state.issue, state.batch.as_ref());
     let (before, totals) = (issue.drops, lane.map(BatchLane::loss_totals).unwrap_or_default());
     for (id, counted) in std::mem::take(&mut issue.counted) {
@@ -72,8 +71,13 @@ pub(super) fn count_drops(state: &mut IntegrationState, now: DateTime<Utc>) -> O
     let drops = Drops::after(before, lost.saturating_sub(issue.lost), now).or(of_outage);
     issue.drops = Drops::after_discard(drops, discarded.saturating_sub(issue.discarded), now);
     (issue.lost, issue.discarded) = (lost, discarded);
-    let has_changed = issue.drops.map(|drops| drops.count()) != before.map(|drops| drops.count());
-    has_changed.then(|| SavedDrops::change(&issue_key(state.integration.name()), issue.drops, totals))
+}
+
+/// Returns the drops of an integration; `None` if it has none.
+pub(super) fn drop_count(state: &IntegrationState) -> Option<DropCount> {
+    let drops = state.issue.drops?;
+    let totals = state.batch.as_ref().map(BatchLane::loss_totals).unwrap_or_default();
+    Some(DropCount { key: issue_key(state.integration.name()), drops, totals })
 }
 
 /// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.

@@ -1,17 +1,17 @@
-//! The saved count of each open issue about drops. Its last event may have an older one, because the ledger delays updates.
+//! The saved count of each open issue about drops.
+//!
+//! The last event of the issue may have an older count, because the ledger delays updates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_delivery::Record;
-use tidegate_detect::Ledger;
-use tidegate_event::{IssueEvent, IssueKey, Name};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::Drops;
-use crate::engine::issues::plain;
-use crate::{SINK_UNAVAILABLE, SOURCE_UNAVAILABLE};
+use crate::engine::issues::{Issues, plain};
 
 /// The start of the record names.
 const PREFIX: &str = "drops/";
@@ -19,8 +19,17 @@ const PREFIX: &str = "drops/";
 /// The IDs and sizes of the losses in a count. A loss that is found or reported again adds only what it has grown by.
 pub(in crate::engine) type Totals = Vec<(Name, u64)>;
 
-#[derive(Serialize, Deserialize)]
+/// The present drops of one issue.
+pub(in crate::engine) struct DropCount {
+    pub(in crate::engine) key: IssueKey,
+    pub(in crate::engine) drops: Drops,
+    pub(in crate::engine) totals: Totals,
+}
+
+#[derive(PartialEq, Serialize, Deserialize)]
 struct DropsRecord {
+    /// A record can outlive its episode, for example if an agent of version 0.1.7 closes it.
+    episode: EpisodeId,
     count: f64,
     is_partial_success: bool,
     totals: Totals,
@@ -30,52 +39,51 @@ impl Record for DropsRecord {
     const SPACE: Space = Space::Catalog;
 }
 
-/// The records at the start, by their names.
-#[derive(Default)]
+/// The records in the state, by their names.
 pub(in crate::engine) struct SavedDrops(BTreeMap<String, DropsRecord>);
 
 impl SavedDrops {
-    /// Reads the records of the open issues, and adds the deletions of the others.
-    pub(in crate::engine) async fn load(
-        state: &dyn StateStore,
-        ledger: &Ledger,
-        deletions: &mut Vec<Change>,
-    ) -> Result<Self, StoreError> {
-        let mut records: BTreeMap<_, _> = state.load(DropsRecord::SPACE, PREFIX).await?.into_iter().collect();
-        let can_have_drops = |issue: &&IssueEvent| {
-            matches!(&**issue.key.kind(), SINK_UNAVAILABLE | SOURCE_UNAVAILABLE) && !issue.waits_to_close()
-        };
-        let read = |issue: &IssueEvent| {
-            let (name, bytes) = records.remove_entry(&record_name(&issue.key))?;
-            DropsRecord::read(&name, &bytes).ok().map(|record| (name, record))
-        };
-        let saved = Self(ledger.open().filter(can_have_drops).filter_map(read).collect());
-        deletions.extend(records.into_keys().map(|name| Change::delete(DropsRecord::SPACE, name)));
-        Ok(saved)
+    pub(in crate::engine) async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
+        let records = state.load(DropsRecord::SPACE, PREFIX).await?.into_iter();
+        Ok(Self(
+            records.filter_map(|(name, bytes)| Some((name.clone(), DropsRecord::read(&name, &bytes).ok()?))).collect(),
+        ))
     }
 
-    /// Continues the drops of an open issue; `None` if it has none.
-    pub(in crate::engine) fn take(&mut self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<(Drops, Totals)> {
+    /// Returns the drops of an issue that was open at the start; `None` if it has none.
+    pub(in crate::engine) fn of_issue(&self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<(Drops, Totals)> {
         let shown = Drops::of_issue(issue, now);
-        let Some(DropsRecord { count, is_partial_success, totals }) = self.0.remove(&record_name(&issue.key)) else {
+        let Some(record) = self.0.get(&record_name(&issue.key)).filter(|record| record.episode == issue.episode) else {
             return shown.map(|drops| (drops, Totals::new()));
         };
+        let DropsRecord { count, is_partial_success, .. } = *record;
         let drops = match shown {
             Some(shown) if shown.count >= count && shown.is_partial_success == is_partial_success => shown,
-            // The end of the pause updates the issue.
-            _ => Drops { count, is_partial_success, since: issue.began_at(), last: now, is_ongoing: true },
+            // If the issue shows an older count, there were drops after its last event.
+            _ => Drops { count, is_partial_success, since: issue.began_at(), last: now, is_ongoing: shown.is_some() },
         };
-        Some((drops, totals))
+        Some((drops, record.totals.clone()))
     }
 
-    /// Returns the change that saves the drops of an issue, or deletes them.
-    pub(in crate::engine) fn change(key: &IssueKey, drops: Option<Drops>, totals: Totals) -> Change {
-        match drops {
-            Some(Drops { count, is_partial_success, .. }) => {
-                DropsRecord { count, is_partial_success, totals }.put(record_name(key))
-            }
-            None => Change::delete(DropsRecord::SPACE, record_name(key)),
-        }
+    /// Returns the changes that save the counts which have changed.
+    pub(in crate::engine) fn update(&mut self, counts: Vec<DropCount>, issues: &Issues) -> Vec<Change> {
+        let update = |DropCount { key, drops, totals }| {
+            let (name, episode) = (record_name(&key), issues.find_own(key)?.episode);
+            let record =
+                DropsRecord { episode, count: drops.count, is_partial_success: drops.is_partial_success, totals };
+            let change = (self.0.get(&name) != Some(&record)).then(|| record.put(name.clone()));
+            self.0.insert(name, record);
+            change
+        };
+        counts.into_iter().filter_map(update).collect()
+    }
+
+    /// Returns the changes that delete all records except those of `counts`.
+    pub(in crate::engine) fn delete_others(&mut self, counts: &[DropCount]) -> Vec<Change> {
+        let kept: BTreeSet<_> = counts.iter().map(|count| record_name(&count.key)).collect();
+        let others: Vec<_> = self.0.keys().filter(|name| !kept.contains(*name)).cloned().collect();
+        self.0.retain(|name, _| kept.contains(name));
+        others.into_iter().map(|name| Change::delete(DropsRecord::SPACE, name)).collect()
     }
 }
 
