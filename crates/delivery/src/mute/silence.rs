@@ -82,7 +82,6 @@ impl Silence {
     /// When the store fails.
     #[doc(hidden)]
     pub async fn load(state: &dyn StateStore) -> Result<Vec<Self>, StoreError> {
-        let records = state.load(Self::SPACE, EXPIRED).await?;
-        Ok(records.into_iter().filter_map(|(key, value)| Self::read(&key, &value).ok()).collect())
+        Ok(Self::readable(state, EXPIRED).await?.into_iter().map(|(_, silence)| silence).collect())
     }
 }

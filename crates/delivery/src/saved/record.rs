@@ -56,6 +56,23 @@ pub trait Record: Sized {
         })
     }
 
+    /// Reads the records whose keys start with `prefix`, with their keys. Unreadable ones are left out.
+    ///
+    /// # Errors
+    /// When the store fails.
+    fn readable(
+        state: &dyn StateStore,
+        prefix: &str,
+    ) -> impl Future<Output = Result<Vec<(String, Self)>, StoreError>> + Send
+    where
+        Self: DeserializeOwned,
+    {
+        async move {
+            let records = state.load(Self::SPACE, prefix).await?.into_iter();
+            Ok(records.filter_map(|(key, bytes)| Self::read(&key, &bytes).ok().map(|record| (key, record))).collect())
+        }
+    }
+
     /// Reads the record with this key, if there is one.
     ///
     /// # Errors

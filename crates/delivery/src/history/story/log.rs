@@ -177,6 +177,5 @@ pub(crate) async fn ended_mutes(state: &dyn StateStore) -> Result<Vec<EndedMute>
 
 /// Reads records in the order in which they were written. Unreadable ones are left out.
 async fn read<T: Record + DeserializeOwned>(state: &dyn StateStore, prefix: &str) -> Result<Vec<T>, StoreError> {
-    let records = state.load(T::SPACE, prefix).await?;
-    Ok(records.iter().filter_map(|(key, value)| T::read(key, value).ok()).collect())
+    Ok(T::readable(state, prefix).await?.into_iter().map(|(_, record)| record).collect())
 }

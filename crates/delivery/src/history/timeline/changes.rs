@@ -69,9 +69,8 @@ impl ClusterLog {
     /// # Errors
     /// When the store fails.
     pub async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
-        let records = state.load(Cluster::SPACE, CLUSTERS).await?;
-        let clusters = records.iter().filter_map(|(key, value)| Cluster::read(key, value).ok());
-        Ok(Self { clusters: clusters.map(|cluster| (cluster.name.clone(), cluster)).collect() })
+        let clusters = Cluster::readable(state, CLUSTERS).await?.into_iter();
+        Ok(Self { clusters: clusters.map(|(_, cluster)| (cluster.name.clone(), cluster)).collect() })
     }
 
     /// Forgets a cluster, and returns the deletion of its record.

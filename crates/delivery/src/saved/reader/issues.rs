@@ -216,9 +216,8 @@ impl Records {
     /// When the store cannot be read.
     pub async fn notifications(&self) -> Result<Vec<Notification>, RouterError> {
         let failed = |error| store_error("cannot read the notifications", error);
-        let records = self.state().load(Space::Snapshot, NOTIFICATIONS).await.map_err(failed)?;
-        let records = records.iter().filter_map(|(key, bytes)| NotificationRecord::read(key, bytes).ok());
-        let mut notifications: Vec<_> = records.filter_map(|record| record.notification).collect();
+        let records = NotificationRecord::readable(self.state(), NOTIFICATIONS).await.map_err(failed)?;
+        let mut notifications: Vec<_> = records.into_iter().filter_map(|(_, record)| record.notification).collect();
         notifications.sort_by(|one, other| (other.at, &other.id).cmp(&(one.at, &one.id)));
         Ok(notifications)
     }

@@ -44,10 +44,7 @@ pub(in crate::engine) struct SavedDrops(BTreeMap<String, DropsRecord>);
 
 impl SavedDrops {
     pub(in crate::engine) async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
-        let records = state.load(DropsRecord::SPACE, PREFIX).await?.into_iter();
-        Ok(Self(
-            records.filter_map(|(name, bytes)| Some((name.clone(), DropsRecord::read(&name, &bytes).ok()?))).collect(),
-        ))
+        Ok(Self(DropsRecord::readable(state, PREFIX).await?.into_iter().collect()))
     }
 
     /// Returns the drops of an issue that was open at the start; `None` if it has none.
