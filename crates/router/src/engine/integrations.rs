@@ -334,11 +334,10 @@ impl Integrations {
                 state.count_losses(&*self.stores.bulk, now);
                 state.skip_dropped(oldest, self.written_to);
                 let integration = state.integration.name();
-                state.issue.restore(|| issues.find_own(issue_key(integration)), saved, now);
+                state.issue.restore(|| issues.find_own(issue_key(integration)), saved, state.batch.as_ref(), now);
                 if let Some(warning) = state.series.tick(state.integration.sink().profile(), now) {
                     tracing::warn!(%integration, "{warning}");
                 }
-                sink_issue::count_drops(state, now);
             }
             let severities: Vec<_> =
                 party.states().map(|state| sink_issue::severity(state, party.states(), now)).collect();

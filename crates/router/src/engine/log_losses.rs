@@ -38,9 +38,8 @@ impl LogLosses {
             let has = |name: &str| issue.evidence.iter().any(|reading| *reading.name == *name);
             match &**issue.key.kind() {
                 SINK_UNAVAILABLE | SOURCE_UNAVAILABLE if has(DROPPED_EVENTS) && name_and_node(&issue.key).is_some() => {
-                    let (key, Some((drops, totals))) = (plain(&issue.key), saved.of_issue(issue, now)) else {
-                        continue;
-                    };
+                    let Some((drops, totals)) = saved.of_issue(issue, now) else { continue };
+                    let key = plain(&issue.key);
                     losses.totals.extend(totals.into_iter().map(|(id, total)| (key.clone(), id, total)));
                     losses.lines.insert(key, drops);
                 }

@@ -6,7 +6,7 @@ use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::internal::{TENANT_LABEL, as_catching_up, as_replaced, with_source_labels};
 use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
 
-use super::drops::{DropCount, Drops, SavedDrops, Totals};
+use super::drops::{DropCount, Drops, SavedDrops};
 use super::state::IntegrationState;
 use crate::{Health, SECRET_DELAY, SINK_UNAVAILABLE};
 
@@ -20,8 +20,6 @@ pub(super) struct SinkIssue {
     lost: u64,
     /// The lane's count of discarded events at the last check.
     discarded: u64,
-    /// The losses that were counted before a restart. The new lane may find them again, and they must not count twice.
-    counted: Totals,
 }
 
 #[derive(Clone, PartialEq)]
@@ -34,11 +32,12 @@ enum Report {
 }
 
 impl SinkIssue {
-    /// Continues the `open` issue at the first check.
+    /// Continues the `open` issue at the first check, after the `lane` has counted its losses.
     pub(super) fn restore<'a>(
         &mut self,
         open: impl FnOnce() -> Option<&'a IssueEvent>,
         saved: &SavedDrops,
+        lane: Option<&BatchLane>,
         now: DateTime<Utc>,
     ) {
         if self.reported.is_some() {
@@ -48,9 +47,13 @@ impl SinkIssue {
             self.reported = Some(Report::Working);
             return;
         };
-        let (saved, totals) =
+        let (saved, counted) =
             Some(open).filter(|open| !open.waits_to_close()).and_then(|open| saved.of_issue(open, now)).unzip();
-        self.counted = totals.unwrap_or_default();
+        // The new lane may have found the saved losses again, and they must not count twice.
+        let found = lane.map(BatchLane::loss_totals).unwrap_or_default();
+        for (id, counted) in counted.unwrap_or_default() {
+            self.lost += found.iter().find(|(known, _)| *known == id).map_or(0, |(_, total)| counted.min(*total));
+        }
         // After a reload, it has the drops with their exact times.
         self.drops = self.drops.or(saved);
         let shown = saved.and(self.drops).filter(|_| dropped_events(open).is_some());
@@ -59,16 +62,12 @@ impl SinkIssue {
 }
 
 /// Adds the new drops of an integration.
-pub(super) fn count_drops(state: &mut IntegrationState, now: DateTime<Utc>) {
+fn add_drops(state: &mut IntegrationState, now: DateTime<Utc>) {
     let (issue, lane) = (&mut state.issue, state.batch.as_ref());
-    let (before, totals) = (issue.drops, lane.map(BatchLane::loss_totals).unwrap_or_default());
-    for (id, counted) in std::mem::take(&mut issue.counted) {
-        issue.lost += totals.iter().find(|(found, _)| *found == id).map_or(0, |(_, total)| counted.min(*total));
-    }
     let (lost, discarded) = lane.map_or((0, 0), |lane| (lane.lost(), lane.discarded().0));
     // The alert of an outage keeps the count of all its drops.
-    let of_outage = before.filter(|_| state.gate.is_unavailable(now)).map(|drops| drops.prolonged(now));
-    let drops = Drops::after(before, lost.saturating_sub(issue.lost), now).or(of_outage);
+    let of_outage = issue.drops.filter(|_| state.gate.is_unavailable(now)).map(|drops| drops.prolonged(now));
+    let drops = Drops::after(issue.drops, lost.saturating_sub(issue.lost), now).or(of_outage);
     issue.drops = Drops::after_discard(drops, discarded.saturating_sub(issue.discarded), now);
     (issue.lost, issue.discarded) = (lost, discarded);
 }
@@ -113,6 +112,7 @@ pub(super) fn check(
     now: DateTime<Utc>,
     clock_offset: TimeDelta,
 ) -> Vec<(IssueKey, Condition)> {
+    add_drops(state, now);
     let Some(report) = assess(state, severity, now).filter(|report| state.issue.reported.as_ref() != Some(report))
     else {
         return Vec::new();
