@@ -12,7 +12,7 @@ use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
 use super::record::{LaneRecord, alerts_key};
-use super::{DeadLetter, Gate, Health, LaneTimers, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved};
+use super::{DeadLetter, Gate, LaneTimers, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved};
 use crate::saved::record::Record;
 use crate::{Events, Integration, Policy, Subscription};
 
@@ -134,10 +134,29 @@ impl AlertLane {
         self.outbox.last_episodes().filter_map(Progress::rejected_at).max()
     }
 
-    /// Returns whether the only failure since the last success is the rejection of single alerts, while others pass.
+    /// Returns whether the service has rejected an alert, and has not proved since that it accepts others.
     #[doc(hidden)]
-    pub fn rejects_only_some(&self, gate: &Gate, last_success: Option<DateTime<Utc>>) -> bool {
-        (gate.health() == Health::Working || gate.is_only_rejecting()) && self.outbox.rejects_only_some(last_success)
+    pub fn lacks_proof(&self) -> bool {
+        self.outbox.lacks_proof()
+    }
+
+    /// Returns whether it [lacks a proof](Self::lacks_proof), and the rejected alerts have ended.
+    #[doc(hidden)]
+    pub fn awaits_probe(&self) -> bool {
+        self.outbox.awaits_probe()
+    }
+
+    /// Records a successful probe.
+    #[doc(hidden)]
+    pub fn probed(&mut self) {
+        self.outbox.probed();
+    }
+
+    /// Continues the lane with this record.
+    pub(crate) fn set_record(&mut self, record: LaneRecord) {
+        self.outbox.set_id_salt(record.id_salt);
+        self.outbox.restore_unproven(record.unproven);
+        self.saved = Some(record);
     }
 
     /// Returns the severity with which the destination shows an issue or a group.
@@ -221,12 +240,16 @@ impl AlertLane {
     /// Adds the changes since the last save to the save `number`.
     pub fn take_changes(&mut self, number: u64, changes: &mut Vec<Change>) {
         self.outbox.take_changes(number, changes);
+        if let Some(record) = self.saved.as_mut().filter(|record| record.unproven != self.outbox.unproven()) {
+            record.unproven = self.outbox.unproven();
+            changes.push(record.put(alerts_key(self.outbox.integration())));
+        }
     }
 
     /// Returns whether the next save would receive changes.
     #[doc(hidden)]
     pub fn has_changes(&self) -> bool {
-        self.outbox.has_changes()
+        self.outbox.has_changes() || self.saved.as_ref().is_some_and(|record| record.unproven != self.outbox.unproven())
     }
 
     /// Returns whether an entry waits for a save that nothing else may have requested, and resets that.

@@ -52,6 +52,8 @@ pub struct Gate {
     accepted: u64,
     /// Since when the service has rejected events and accepted none, and its last response.
     rejecting: Option<(DateTime<Utc>, String)>,
+    /// Whether the service has rejected an alert since its last success or failure.
+    has_rejected_alert: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -135,6 +137,7 @@ impl Gate {
             last_error: None,
             accepted: 0,
             rejecting: None,
+            has_rejected_alert: false,
         }
     }
 
@@ -147,7 +150,13 @@ impl Gate {
         self.accepted += events as u64;
     }
 
-    /// Ends a pause, because a rejection proves that the credentials are valid.
+    /// Records any rejection. It proves that the credentials are valid.
+    pub(crate) fn rejected(&mut self, payload: Payload) {
+        self.has_rejected_alert |= payload == Payload::Alerts;
+        self.end_pause();
+    }
+
+    /// Ends a pause that waits for its next attempt.
     pub(crate) fn end_pause(&mut self) {
         self.shut.take_if(|shut| shut.next_try.is_some());
     }
@@ -196,7 +205,7 @@ impl Gate {
         self.failing_since = before.failing_since.map(shift);
         self.failed_at = before.failed_at.map(shift);
         self.shut = before.shut.map(|shut| Shut { since: shift(shut.since), next_try: Some(now) });
-        self.last_error = before.last_error;
+        (self.last_error, self.has_rejected_alert) = (before.last_error, before.has_rejected_alert);
         self.rejecting = before.rejecting.map(|(since, why)| (shift(since), why));
         if let Some((bucket, former)) = self.bucket.as_mut().zip(before.bucket) {
             (bucket.tokens, bucket.counted_at) = (former.tokens, former.counted_at.map(shift));
@@ -303,6 +312,7 @@ impl Gate {
     pub fn answered(&mut self) -> bool {
         let outage = self.failures > 1 || self.shut.is_some() || self.rejecting.is_some();
         self.rejecting = None;
+        self.has_rejected_alert = false;
         self.failures = 0;
         self.overlapping = 0;
         self.failing_since = None;
@@ -334,6 +344,7 @@ impl Gate {
         }
         self.last_error = Some(error.clone());
         self.failed_at = Some(now);
+        self.has_rejected_alert = false;
         if error.kind() == SinkErrorKind::Throttled {
             // After a pause, the throttling is not brief: nothing has been delivered since the pause began.
             self.failing_since = self.failing_since.or(self.shut.map(|shut| shut.since));
@@ -418,6 +429,11 @@ impl Gate {
     /// Returns whether rejections are the only failure. The next event may then pass.
     pub(crate) fn is_only_rejecting(&self) -> bool {
         self.rejecting.is_some() && self.last_error.is_none()
+    }
+
+    /// Returns whether the service works, apart from the rejection of alerts. The alert lane judges those.
+    pub fn is_reachable(&self) -> bool {
+        self.health() == Health::Working || (self.has_rejected_alert && self.shut.is_none())
     }
 
     /// Returns when the failure has lasted long enough to open an issue.

@@ -16,6 +16,7 @@ mod overflow;
 mod overtaking;
 mod plan;
 mod progress;
+mod proof;
 mod put;
 mod queue;
 mod rejections;
@@ -40,6 +41,8 @@ use self::entry::Entry;
 pub(crate) use self::entry::{Waiting, read_episode};
 pub(crate) use self::plan::{Plan, Purpose};
 pub(crate) use self::progress::Progress;
+use self::proof::Proof;
+pub(crate) use self::proof::Unproven;
 use self::queue::{Queue, Turn};
 use self::rejections::Rejections;
 use self::saving::Saving;
@@ -74,8 +77,7 @@ pub(crate) struct Outbox {
     excluded: Vec<usize>,
     calls: BTreeMap<Ticket, Call>,
     next_ticket: u64,
-    /// The latest call in which the service has accepted a notification, or an alert that needs attention.
-    last_accepted: Option<Ticket>,
+    proof: Proof,
     /// The duration of the last request, if a call has several.
     request_time: Duration,
     /// The dead letters that are delivered again.
@@ -118,7 +120,7 @@ impl Outbox {
             excluded: Vec::new(),
             calls: BTreeMap::new(),
             next_ticket: 0,
-            last_accepted: None,
+            proof: Proof::default(),
             request_time: Duration::ZERO,
             again: Again::default(),
             rejections: Rejections::default(),

@@ -101,7 +101,7 @@ impl Outcomes {
         let is_recovery = works && gate.answered();
         gate.count_accepted(accepted);
         if has_rejection {
-            gate.end_pause();
+            gate.rejected(payload);
         }
         let errors = all[call.leading_accepted..].iter().rev().filter_map(|outcome| match outcome {
             Outcome::Failed(error) => Some(error),

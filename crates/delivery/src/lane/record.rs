@@ -3,6 +3,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::Name;
 use tidegate_store::{Position, Space};
 
+use super::outbox::Unproven;
 use crate::Integration;
 use crate::handover::Scope;
 use crate::saved::record::Record;
@@ -35,6 +36,9 @@ pub(crate) struct LaneRecord {
     /// A random part of the delivery IDs of issues. Lanes from before 0.1.6 have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) id_salt: Option<u64>,
+    /// The rejections of alerts that no accepted one has followed.
+    #[serde(default, skip_serializing_if = "Unproven::is_unused")]
+    pub(crate) unproven: Unproven,
 }
 
 /// Events before `until` are delivered again, with ids derived from `salt`.
@@ -65,6 +69,7 @@ impl LaneRecord {
             log: None,
             scope: None,
             id_salt: None,
+            unproven: Unproven::default(),
         }
     }
 

@@ -458,7 +458,7 @@ impl Thread for GroupThread<'_> {
         }
         let is_new = group.write_event(random, accepted, has_news || announces_listed, now, effects);
         if has_news && let Some(last) = &group.last {
-            outbox.record_news(last, now);
+            outbox.retry_soon(last, now);
         }
         if decision.purpose == Purpose::Edit && !is_new && is_delivered {
             // The changes have cancelled each other out, but a reminder may follow.

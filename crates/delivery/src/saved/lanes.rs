@@ -79,6 +79,7 @@ impl SavedLanes {
                 address_hash: lane.address_hash,
                 scope: lane.scope,
                 id_salt: lane.id_salt,
+                unproven: lane.unproven,
                 ..LaneRecord::of(integration)
             });
             records = renamed;
@@ -88,14 +89,13 @@ impl SavedLanes {
         let mut singles = Singles::default();
         let is_moved = has_moved(saved.as_ref(), integration);
         let is_known = saved.is_some() && !is_moved;
-        if is_known {
+        if !is_moved && let Some(record) = saved.take() {
             for error in alerts.restore(&records, events, now) {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
             singles = Singles::resume(events, &mut alerts, now);
-            alerts.outbox.set_id_salt(saved.as_ref().and_then(|saved| saved.id_salt));
-            alerts.saved = saved;
+            alerts.set_record(record);
             changes.extend(alerts.hand_over(integration, events.values().cloned(), now));
             if is_changing {
                 changes.extend(alerts.saved.as_ref().map(|record| record.put(alerts_key(name))));

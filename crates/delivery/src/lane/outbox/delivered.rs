@@ -8,6 +8,7 @@ use tidegate_event::internal::{Circumstances, saved, with_agent, with_saved};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
+use super::proof::Rejected;
 use crate::handover::Address;
 use crate::lane::hash;
 
@@ -83,11 +84,12 @@ pub(crate) struct Delivered {
     /// Only a former key has received it. The present one may belong to other people.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_inherited: bool,
-    /// The service rejects this alert, and has accepted other events since it first did.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_rejected_alone: bool,
-    /// The severity of the last rejected event, if that should have notified people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rejected: Option<Box<Rejected>>,
+    /// The two fields from which `rejected` is restored in the records of 0.1.7.
+    #[serde(default, skip_serializing)]
+    pub(crate) is_rejected_alone: bool,
+    #[serde(default, skip_serializing)]
     pub(crate) rejected_page: Option<Severity>,
 }
 

@@ -54,7 +54,8 @@ impl Outbox {
         entry.saved_with = None;
         let episode = entry.episode_or_new(sent.stamp().episode);
         let earlier_attempts = Some(episode.delivered.all_attempts());
-        episode.delivered = Delivered { agent: episode.delivered.agent, earlier_attempts, ..Delivered::default() };
+        let Delivered { agent, rejected, .. } = take(&mut episode.delivered);
+        episode.delivered = Delivered { agent, earlier_attempts, rejected, ..Delivered::default() };
         episode.rejected_at = None;
         let latest = episode.pending.take().unwrap_or(sent).event;
         episode.pending = Some(Waiting::new(Arc::clone(&latest), 0));
@@ -124,12 +125,8 @@ impl Outbox {
         self.changed(id, now);
     }
 
-    /// Marks the deliveries that the present owner may not have received, and forgets which alerts have passed them.
+    /// Marks the deliveries that the present owner may not have received.
     pub(in crate::lane) fn mark_inherited(&mut self, handover: Handover<'_>) {
-        let episodes = self.entries.iter().flat_map(|(id, entry)| entry.episodes.iter().map(move |it| (id, it.id)));
-        for (id, episode) in episodes.collect::<Vec<_>>() {
-            self.forget_passed(id, episode);
-        }
         for (_, entry) in &mut self.entries {
             // The scope of a delivered notification is unknown until its next revision.
             let is_notification = entry.issue().is_none();

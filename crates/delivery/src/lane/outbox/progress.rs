@@ -40,13 +40,6 @@ impl Outbox {
         self.entries.iter().flat_map(|(_, entry)| Progress::all(entry))
     }
 
-    /// Returns whether the service has rejected events after `since`, and has accepted others after first rejecting each.
-    pub(in crate::lane) fn rejects_only_some(&self, since: Option<DateTime<Utc>>) -> bool {
-        let is_recent = |it: &Progress<'_>| it.rejected_at().is_some_and(|at| since.is_none_or(|since| at >= since));
-        let mut rejected = self.all_episodes().filter(is_recent).peekable();
-        rejected.peek().is_some() && rejected.all(|it| it.delivered().is_rejected_alone)
-    }
-
     /// Returns the order of the last known event of an episode or a notification.
     pub(crate) fn last_order(&self, subject: &Subject, episode: EpisodeId) -> Option<u64> {
         self.entries[*self.index.get(subject)?].episode(episode).map(Episode::last_order)

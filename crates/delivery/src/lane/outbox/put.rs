@@ -10,7 +10,7 @@ use tidegate_store::Change;
 use super::entry::{Entry, Episode};
 use super::queue::rank;
 use super::{Fingerprint, Outbox, Plan, Purpose, Waiting, rejections};
-use crate::lane::{DeadLetter, Stamp, Subject, Ticket, later};
+use crate::lane::{DeadLetter, Stamp, Subject, later};
 
 impl Outbox {
     /// Makes an event the one that waits in its episode. It needs a save and a [plan](Self::plan).
@@ -52,12 +52,9 @@ impl Outbox {
         }
     }
 
-    /// Records that a member has joined a group or has risen.
-    ///
-    /// Shortens the wait of a rejected group. Another rejection lets its new members escalate.
-    pub(crate) fn record_news(&mut self, group: &IssueEvent, now: DateTime<Utc>) {
+    /// Shortens the wait of a rejected group, because a member has joined or risen. Another rejection lets that member escalate.
+    pub(crate) fn retry_soon(&mut self, group: &IssueEvent, now: DateTime<Utc>) {
         let Some(id) = self.find(&group.key) else { return };
-        self.forget_passed(id, group.episode);
         if !self.rejections.is_waiting(id) {
             return;
         }
@@ -202,9 +199,6 @@ impl Outbox {
         let stamp = waiting.stamp();
         if self.rejections.is_waiting(id) && (stamp.closes || rank(stamp.severity) > entry.rank()) {
             entry.not_before = None;
-        }
-        if entry.episode(stamp.episode).is_none() {
-            self.rejections.renew(id, Ticket(self.next_ticket));
         }
         let Episode { pending, delivered, .. } = entry.episode_or_new(stamp.episode);
         // A pager is silent from the moment of its own acknowledgement, so it needs the end even if it never gets this event.

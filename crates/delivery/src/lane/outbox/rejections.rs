@@ -6,12 +6,9 @@
 //! That verdict can be wrong, as when another event has taken the last of a quota. So a page is still retried afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
 
 use tidegate_sink::DeliveryId;
-
-use crate::lane::Ticket;
 
 /// The wait grows by this time with each event that waits, and with each attempt, so that the service gets few requests.
 pub(super) const WAIT: Duration = Duration::from_secs(10);
@@ -33,8 +30,6 @@ pub(super) struct Rejections {
 struct KeptPage {
     letter: DeliveryId,
     waits: u32,
-    /// The first call after its last rejection or [renewal](Rejections::renew).
-    next_call: Ticket,
 }
 
 #[derive(Debug, Clone)]
@@ -42,8 +37,6 @@ struct Rejection {
     is_next_plain: bool,
     /// The number of events that were accepted or under way before its first rejection.
     earlier: u64,
-    /// The call with that rejection, and those that started before it ended.
-    calls: Range<Ticket>,
     /// The most events that have waited together with it. A quota may let them pass one by one, so that many must pass.
     most_waiting: usize,
     waits: usize,
@@ -66,45 +59,25 @@ impl Rejections {
         self.waiting.contains(&entry) || self.letters.contains_key(&entry)
     }
 
-    /// Returns whether the service has accepted an alert that was sent after the first rejection of an entry.
-    pub(super) fn have_others_passed(&self, entry: usize, accepted: u64, last_accepted: Option<Ticket>) -> bool {
-        // `earlier` can include events that were rejected too.
-        let first_call = |it: &Rejection| if accepted > it.earlier { it.calls.start } else { it.calls.end };
-        self.all.get(&entry).is_some_and(|it| last_accepted >= Some(first_call(it)))
-    }
-
     /// Returns the dead letter of an entry that is still retried.
     pub(super) fn letter(&self, entry: usize) -> Option<DeliveryId> {
         self.letters.get(&entry).map(|page| page.letter)
     }
 
     /// Keeps a page although it is the dead letter `letter`. Returns its wait.
-    pub(super) fn keep_page(&mut self, entry: usize, letter: DeliveryId, next_call: Ticket) -> Duration {
+    pub(super) fn keep_page(&mut self, entry: usize, letter: DeliveryId) -> Duration {
         self.waiting.remove(&entry);
         self.all.remove(&entry);
-        let page = self.letters.entry(entry).or_insert(KeptPage { letter, waits: 0, next_call });
-        (page.waits, page.next_call) = (page.waits.saturating_add(1), next_call);
+        let page = self.letters.entry(entry).or_insert(KeptPage { letter, waits: 0 });
+        page.waits = page.waits.saturating_add(1);
         LONGEST_WAIT.saturating_mul(page.waits).min(LONGEST_PAGE_WAIT)
     }
 
-    /// Lets only the calls from `next_call` on pass an entry.
-    pub(super) fn renew(&mut self, entry: usize, next_call: Ticket) {
-        self.all.entry(entry).and_modify(|rejection| rejection.calls = next_call..next_call);
-        self.letters.entry(entry).and_modify(|page| page.next_call = next_call);
-    }
-
     /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
-    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64, calls: Range<Ticket>) -> AfterRejection {
+    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64) -> AfterRejection {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
-        // An alert that has passed during the wait of a page counts too.
-        let calls = self.letters.get(&entry).map_or(calls, |page| page.next_call..page.next_call);
-        let rejection = self.all.entry(entry).or_insert(Rejection {
-            is_next_plain: false,
-            earlier,
-            calls,
-            most_waiting: 0,
-            waits: 0,
-        });
+        let rejection =
+            self.all.entry(entry).or_insert(Rejection { is_next_plain: false, earlier, most_waiting: 0, waits: 0 });
         rejection.is_next_plain = !rejection.is_next_plain;
         if rejection.is_next_plain {
             return AfterRejection::SendPlain;

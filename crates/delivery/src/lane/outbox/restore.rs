@@ -8,6 +8,7 @@ use tidegate_event::{EpisodeId, Event, IssueEvent};
 use tidegate_sink::Keeps;
 use tidegate_store::StoreError;
 
+use super::proof::Rejected;
 use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Waiting, read_episode};
 use crate::Events;
 use crate::lane::{Stamp, Subject};
@@ -84,6 +85,9 @@ impl Outbox {
         delivered.may_be_acknowledged &= delivered.is_seen && self.profile.keeps() == Keeps::Alerts;
         if delivered.may_be_acknowledged {
             delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
+        }
+        if delivered.is_rejected_alone {
+            delivered.rejected = Some(Rejected::passed(event, delivered.rejected_page, &self.profile).into());
         }
         // The event was never sent: it was held or not yet due.
         let is_unsent = waiting.is_some() && !delivered.is_seen;

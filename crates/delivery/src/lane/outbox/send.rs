@@ -9,6 +9,7 @@ use tidegate_event::{Event, IssueEvent, Notice, Severity};
 use tidegate_sink::{Delivery, Keeps};
 
 use super::entry::Entry;
+use super::proof::Recipient;
 use super::queue::rank;
 use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting, drain};
 use crate::Subscription;
@@ -33,6 +34,7 @@ pub enum Next {
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) began: DateTime<Utc>,
+    pub(super) recipient: Recipient,
     is_critical: bool,
     /// With their entries.
     pub(super) deliveries: Vec<(usize, Delivery)>,
@@ -82,7 +84,8 @@ impl Outbox {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         let batch = deliveries.iter().map(|(id, delivery)| self.for_sink(*id, delivery, scope)).collect();
-        self.calls.insert(ticket, Call { began: now, is_critical, deliveries });
+        self.calls
+            .insert(ticket, Call { began: now, recipient: Recipient::of(&self.profile), is_critical, deliveries });
         Next::Deliver(ticket, batch)
     }
 

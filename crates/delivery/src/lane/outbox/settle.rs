@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, Event, IssueEvent, Notice, time};
+use tidegate_event::{Event, IssueEvent, Notice, time};
 use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
 use tidegate_store::Change;
 
 use super::entry::{Entry, Episode};
 use super::overtaking::Overtaking;
+use super::proof::Position;
 use super::rejections::AfterRejection;
 use super::send::Call;
 use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting, agent};
@@ -17,7 +18,7 @@ use crate::history::Attempt;
 use crate::issue_log;
 use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
-use crate::lane::{DeadLetter, Gate, Stamp, Ticket, later};
+use crate::lane::{DeadLetter, Gate, Ticket, later};
 
 /// A delivery that has ended.
 #[derive(Debug)]
@@ -27,7 +28,6 @@ pub(super) struct Ended {
     /// The queued event, without the notice that `delivery` may have.
     pub(super) waiting: Waiting,
     delivery: Delivery,
-    ticket: Ticket,
     at: DateTime<Utc>,
 }
 
@@ -47,26 +47,24 @@ impl Outbox {
         now: DateTime<Utc>,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
-        let Some(Call { began, deliveries, .. }) = self.calls.remove(&ticket) else { return changes };
+        let Some(Call { began, recipient, deliveries, .. }) = self.calls.remove(&ticket) else { return changes };
         let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, false, gate, now);
-        // A service can reject every new alert, and still accept closes and acknowledgements. A recovery may need no request.
-        let is_handled =
-            |issue: &IssueEvent| issue.is_closed() || issue.waits_to_close() || issue.acknowledgement().is_some();
-        let is_alert = |((_, delivery), outcome): (&(_, Delivery), &Outcome)| {
-            matches!(outcome, Outcome::Accepted(_))
-                && !matches!(&*delivery.event, Event::Issue(issue) if is_handled(issue))
-        };
-        if deliveries.iter().zip(&outcomes.all).any(is_alert) {
-            self.last_accepted = self.last_accepted.max(Some(ticket));
-        }
         let postponement = Attempt::postponement(&outcomes.all);
         let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
-        for ((id, delivery), outcome) in deliveries.into_iter().zip(outcomes.all) {
+        for (index, ((id, delivery), outcome)) in deliveries.into_iter().zip(outcomes.all).enumerate() {
             earlier += u64::from(matches!(outcome, Outcome::Accepted(_)));
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
-            let ended = Ended { id, waiting, delivery, ticket, at: now };
+            if let Some(episode) = self.entries[id].episode_mut(waiting.stamp().episode) {
+                self.proof.record(
+                    &delivery.event,
+                    (recipient, Position(ticket, index)),
+                    &outcome,
+                    &mut episode.delivered,
+                );
+            }
+            let ended = Ended { id, waiting, delivery, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
             let is_response = ended.purpose() == Some(Purpose::ShowResponse);
             let is_move = ended.purpose() == Some(Purpose::Move);
@@ -163,7 +161,6 @@ impl Outbox {
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         delivered.may_be_acknowledged = false;
         delivered.may_be_closed = false;
-        (delivered.is_rejected_alone, delivered.rejected_page) = (false, None);
         delivered.receipt = receipt.or(delivered.receipt.take());
         // An accepted close may resolve an episode that has overtaken it.
         self.entries[ended.id].overtaking = Overtaking::No;
@@ -215,22 +212,11 @@ impl Outbox {
     /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
     fn rejected(&mut self, ended: Ended, reason: Reason, earlier: u64, gate: &mut Gate) -> Option<Change> {
         let is_response = ended.purpose() == Some(Purpose::ShowResponse);
-        let Stamp { episode, severity, .. } = ended.waiting.stamp();
-        if !is_response {
-            let page = ended.purpose().is_some_and(Purpose::notifies).then_some(severity);
-            let delivered = &mut self.entries[ended.id].episode_or_new(episode).delivered;
-            // True for a page after an edit, and for a higher severity.
-            if page > std::mem::replace(&mut delivered.rejected_page, page) {
-                self.forget_passed(ended.id, episode);
-            }
-        }
+        let episode = ended.waiting.stamp().episode;
         let verdict = self.judge(&ended, earlier, gate);
         let entry = &mut self.entries[ended.id];
         if verdict != AfterRejection::SendPlain && !is_response {
-            let Episode { rejected_at, delivered, .. } = entry.episode_or_new(episode);
-            *rejected_at = Some(ended.at);
-            delivered.is_rejected_alone |=
-                self.rejections.have_others_passed(ended.id, gate.accepted(), self.last_accepted);
+            entry.episode_or_new(episode).rejected_at = Some(ended.at);
         }
         match verdict {
             AfterRejection::DeadLetter => return Some(self.give_up(ended, reason)),
@@ -248,17 +234,9 @@ impl Outbox {
         None
     }
 
-    /// Forgets that other alerts have passed an episode. They prove nothing about a new page, or about a new recipient.
-    pub(super) fn forget_passed(&mut self, id: usize, episode: EpisodeId) {
-        if let Some(episode) = self.entries[id].episode_mut(episode) {
-            episode.delivered.is_rejected_alone = false;
-        }
-        self.rejections.renew(id, Ticket(self.next_ticket));
-    }
-
     /// Returns the consequence of a rejection, and selects the episode for the next attempt.
     fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
-        let verdict = self.rejections.add(ended.id, earlier, gate.accepted(), ended.ticket..Ticket(self.next_ticket));
+        let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
         let entry = &mut self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
         let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
@@ -292,7 +270,7 @@ impl Outbox {
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.responded(ended, None),
             Some(purpose) if purpose.notifies() || closes_incident => {
-                let wait = self.rejections.keep_page(ended.id, letter.id, Ticket(self.next_ticket));
+                let wait = self.rejections.keep_page(ended.id, letter.id);
                 let entry = &mut self.entries[ended.id];
                 entry.not_before = Some(later(ended.at, wait));
                 entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);

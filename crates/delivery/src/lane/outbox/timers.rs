@@ -7,7 +7,7 @@ use super::Outbox;
 use super::entry::{Entry, Episode};
 use super::rejections::Rejections;
 use super::storm::Storm;
-use crate::lane::{Subject, Ticket};
+use crate::lane::Subject;
 
 /// The failed attempts and the recent sends of an alert lane.
 #[derive(Debug)]
@@ -15,8 +15,6 @@ pub struct LaneTimers {
     storm: Storm,
     failed: Vec<Failed>,
     rejections: Rejections,
-    next_ticket: u64,
-    last_accepted: Option<Ticket>,
 }
 
 /// An entry whose last attempt has failed or was rejected.
@@ -63,17 +61,12 @@ impl Outbox {
             storm: self.storm.sends(),
             failed: self.entries.iter().filter_map(failed).collect(),
             rejections: self.rejections.clone(),
-            next_ticket: self.next_ticket,
-            last_accepted: self.last_accepted,
         }
     }
 
     /// Continues the timers from `before` a reload. `step` is how far their clock was behind.
     pub(in crate::lane) fn resume(&mut self, mut before: LaneTimers, step: TimeDelta, now: DateTime<Utc>) {
         self.storm.resume(before.storm, step);
-        // The rejections refer to the calls by their numbers.
-        self.next_ticket = self.next_ticket.max(before.next_ticket);
-        self.last_accepted = before.last_accepted;
         for failed in before.failed {
             let Some(&id) = self.index.get(&failed.subject) else { continue };
             self.rejections.resume(id, &mut before.rejections, failed.id);

@@ -370,10 +370,11 @@ impl IntegrationState {
 
     /// Asks an integration that was unavailable and has nothing to send whether it works again. Returns when to do so.
     pub(super) fn probe(&mut self, tasks: &mut Tasks, now: DateTime<Utc>) -> Wake {
-        let at = self.gate.probe_at()?;
         if self.is_probing || !self.is_idle() {
             return None;
         }
+        let awaits_probe = || self.alerts.awaits_probe() && self.gate.is_reachable() && !self.gate.has_left();
+        let at = self.gate.probe_at().or_else(|| awaits_probe().then_some(now))?;
         if at > now {
             return Some(at);
         }
@@ -425,7 +426,12 @@ impl IntegrationState {
             TaskResult::Probed(result) => {
                 self.is_probing = false;
                 match result {
-                    Ok(probe) => gate.probed_well(&probe),
+                    Ok(probe) => {
+                        gate.probed_well(&probe);
+                        if !is_former {
+                            self.alerts.probed();
+                        }
+                    }
                     Err(error) => gate.failed(&error, now),
                 }
             }

@@ -36,7 +36,8 @@ impl IntegrationState {
         if health != Health::Working || (self.alerts.rejected() == 0 && self.retention.dead_letters() == 0) {
             return health;
         }
-        let Some(since) = self.alerts.last_rejection().filter(|since| Some(*since) > *last_success) else {
+        let is_current = |at: &DateTime<Utc>| self.alerts.lacks_proof() || last_success.is_none_or(|last| last < *at);
+        let Some(since) = self.alerts.last_rejection().filter(is_current) else {
             return health;
         };
         let why = last_error.as_ref().map_or("rejected an open alert, which is a dead letter now", |(_, why)| why);
@@ -96,8 +97,8 @@ impl IntegrationState {
         let results = &self.results;
         let health = self.health(former);
         let is_closing = self.closing.is_some() || former.is_some_and(|former| former.closing.is_some());
-        let can_deliver =
-            health == Health::Working || (!is_closing && alerts.rejects_only_some(&self.gate, results.last_success));
+        let is_stuck = is_closing || batch.and_then(BatchLane::unsaved_since).is_some();
+        let can_deliver = !is_stuck && self.gate.is_reachable() && !alerts.lacks_proof();
         IntegrationStatus {
             name: self.integration.name().clone(),
             health,

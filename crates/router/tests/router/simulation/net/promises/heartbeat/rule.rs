@@ -12,20 +12,20 @@ use crate::simulation::net::journal::{Answer, Call, firing, needs_attention};
 
 #[derive(Default)]
 pub(super) struct Rule {
-    pub(super) last_answer: Option<Answer>,
+    last_answer: Option<Answer>,
     /// The severity of the last accepted event of each episode.
     accepted: BTreeMap<EpisodeId, Severity>,
     /// The episodes whose last call was rejected.
-    pub(super) rejected: BTreeMap<EpisodeId, Rejection>,
+    rejected: BTreeMap<EpisodeId, Rejection>,
     /// Those that no accepted alert has followed.
-    pub(super) unproven: BTreeSet<EpisodeId>,
+    unproven: BTreeSet<EpisodeId>,
 }
 
-pub(super) struct Rejection {
+struct Rejection {
     key: u32,
     is_acknowledged: bool,
     /// The firing issues, if the event should have notified people.
-    pub(super) page: BTreeMap<String, Severity>,
+    page: BTreeMap<String, Severity>,
 }
 
 impl Rule {
