@@ -1,6 +1,6 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{Escalation, WorstState, escalation, location, saved, with_short_names};
+use tidegate_event::internal::{Escalation, WorstState, location, with_short_names};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Name, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -166,7 +166,7 @@ impl Message {
         message.links.retain(|link| link.url.len() <= format.link);
         message.links.truncate(MAX_LINKS);
         message.guide_command = issue.guide_command().map(|command| format.line(&command, COMMAND));
-        message.add_field("Where", resource(&location(&issue.key), format));
+        message.add_field("Where", resource(&location(issue), format));
         let changed_at = figure::time(issue.at);
         let change = if issue.is_moved() {
             "Moved".clone_into(&mut message.status);
@@ -199,7 +199,7 @@ impl Message {
             message.color = GREEN;
         }
         // The escalation comes last, but a long cause must leave room for it.
-        if let Some(escalation) = escalation(issue) {
+        if let Some(escalation) = issue.facts.escalation() {
             message.add_escalation(escalation, format);
         }
         message.add_texts(issue, format);
@@ -367,7 +367,7 @@ impl Part {
 }
 
 fn problem(issue: &IssueEvent) -> Option<&WorstState> {
-    if issue.is_closed() || issue.is_recovered() { saved(&issue.key).problem.as_deref() } else { None }
+    if issue.is_closed() || issue.is_recovered() { issue.facts.problem() } else { None }
 }
 
 fn resource(resource: &Resource, format: &Format) -> String {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use tidegate_event::internal::{Addressee, full};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Origin, Severity};
+use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Name, Notification, Origin, Severity};
 use tidegate_router::routing::AddressInputs;
 use tidegate_router::{ISSUE_DIGEST, Integration, Route};
 use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Rate, Shape, Sink, SinkError};
@@ -248,6 +248,7 @@ fn as_issue(notification: &Notification) -> IssueEvent {
         stale: false,
         opened_at: notification.at,
         at: notification.at,
+        facts: Facts::default(),
     }
 }
 

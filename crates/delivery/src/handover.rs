@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tidegate_event::internal::{Addressee, is_own_or_raised};
-use tidegate_event::{IssueEvent, Name, Severity};
+use tidegate_event::{Facts, IssueEvent, Name, Severity};
 use tidegate_sink::Keeps;
 
 pub use self::former::{Deliveries, Fate, FormerAlert};
@@ -114,7 +114,8 @@ impl Integration {
         let Some(group) = selection.and_then(|selection| self.group_key(&selection)) else {
             return Cow::Borrowed(issue);
         };
-        Cow::Owned(IssueEvent { key: Addressee::attach(Some(Arc::new(Addressee::new(issue))), group), ..issue.clone() })
+        let facts = Facts::of_group(Some(Arc::new(Addressee::new(issue))), issue.facts.circumstances());
+        Cow::Owned(IssueEvent { key: group, facts, ..issue.clone() })
     }
 
     /// Returns the hash of each responder of an issue.

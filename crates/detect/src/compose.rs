@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_event::internal::{
-    Circumstances, Comeback, Kind, NODE_AGENT_PART, NOT_MEASURED, RECOVERED, Reported, Saved, has_host_path,
-    node_names, saved, with_nodes, without_host_paths,
+    Circumstances, Comeback, Composed, Hints, Kind, NODE_AGENT_PART, NOT_MEASURED, RECOVERED, Reported, Stated,
+    has_host_path, hints, node_names, stated, with_nodes, without_host_paths,
 };
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
 
@@ -40,8 +40,9 @@ pub(crate) struct Report {
     /// The problem, in the words of the last finding that has shown it.
     pub(crate) details: IssueDetails,
     pub(crate) phase: Phase,
-    /// Without the acknowledgement and the worst state, which belong to the episode and not to a finding.
-    pub(crate) saved: Saved,
+    pub(crate) stated: Stated,
+    pub(crate) stability: Stability,
+    pub(crate) circumstances: Circumstances,
     /// The remedy that was sent before a restart. It applies until the first gossip round shows whether it is still needed.
     pub(crate) sent_remedy: Option<Name>,
 }
@@ -59,12 +60,12 @@ pub(crate) enum Phase {
     Closed(String),
 }
 
-/// The texts of an event, and the attachments that describe them.
+/// The texts of an event, and the facts that describe them.
 pub(crate) struct Message {
     pub(crate) summary: String,
     pub(crate) cause: String,
     pub(crate) remedy: Name,
-    pub(crate) saved: Saved,
+    pub(crate) composed: Composed,
 }
 
 impl Composer {
@@ -76,7 +77,7 @@ impl Composer {
         report: &Report,
         open: impl Iterator<Item = &'a IssueEvent>,
     ) -> Message {
-        let mut saved = report.saved.clone();
+        let mut circumstances = report.circumstances;
         let own = &report.details.remedy;
         let lenders = match report.phase {
             Phase::Present | Phase::Stale(_) => Lenders::of(key, own, self.cluster(key), open),
@@ -90,9 +91,8 @@ impl Composer {
                 let remedy = self.remedy(key, own, &lenders);
                 let of_safeguard =
                     state.map(|state| safeguard::circumstances(state, key, own, &remedy)).unwrap_or_default();
-                let (is_outage, lenders) = (saved.circumstances.is_outage, lenders.count());
-                saved.circumstances =
-                    Circumstances { is_outage, lenders, ..of_safeguard }.with_remarks_of(saved.circumstances);
+                let (is_outage, lenders) = (circumstances.is_outage, lenders.count());
+                circumstances = Circumstances { is_outage, lenders, ..of_safeguard }.with_remarks_of(circumstances);
                 remedy
             }
         };
@@ -101,15 +101,14 @@ impl Composer {
         // 3. The notes, and 4. the stability.
         let notes = || lenders.causes() + &self.notes.of(key, self.cluster(key));
         let (cause, notes) = match &report.phase {
-            Phase::Present if saved.stability == Stability::Unstable => (&report.details.cause, notes() + UNSTABLE),
+            Phase::Present if report.stability == Stability::Unstable => (&report.details.cause, notes() + UNSTABLE),
             Phase::Present => (&report.details.cause, notes()),
             Phase::Gone(cause) => (cause, GONE.to_owned()),
             Phase::Stale(cause) | Phase::Recovered(cause) | Phase::Closed(cause) => (cause, String::new()),
         };
-        saved.notes = (!notes.is_empty()).then(|| notes.as_str().into());
         // 5. The title of a problem that has ended.
         let title = match report.phase {
-            Phase::Present | Phase::Stale(_) if !saved.within_limit => None,
+            Phase::Present | Phase::Stale(_) if !report.stated.within_limit => None,
             Phase::Stale(_) | Phase::Closed(_) => title::of(key),
             Phase::Present | Phase::Recovered(_) | Phase::Gone(_) => {
                 title::of(key).map(|title| format!("{RECOVERED}{title}"))
@@ -117,17 +116,23 @@ impl Composer {
         };
         // 6. The state of the node and its cluster after a crash.
         let is_current = |comeback: &Comeback| *comeback == Comeback::WasBack || report.phase == Phase::Present;
-        let node = saved.circumstances.comeback.filter(is_current).map_or("", Comeback::line);
-        let cluster = saved.circumstances.leader_line();
+        let node = circumstances.comeback.filter(is_current).map_or("", Comeback::line);
+        let cluster = circumstances.leader_line();
         let (summary, cause) =
             (title.unwrap_or_else(|| report.details.summary.clone() + node + cluster), format!("{cause}{notes}"));
         // 7. The paths of a machine that a pod measures.
-        saved.is_on_host = self.is_on_host(key);
-        if saved.is_on_host || (**key.kind() == *NOT_MEASURED && self.is_measured_by_pod(key)) {
+        let notes = (!notes.is_empty()).then(|| notes.as_str().into());
+        let composed = Composed { stability: report.stability, notes, circumstances, is_on_host: self.is_on_host(key) };
+        if composed.is_on_host || (**key.kind() == *NOT_MEASURED && self.is_measured_by_pod(key)) {
             let remedy = without_host_paths(&remedy).into();
-            return Message { summary: without_host_paths(&summary), cause: without_host_paths(&cause), remedy, saved };
+            return Message {
+                summary: without_host_paths(&summary),
+                cause: without_host_paths(&cause),
+                remedy,
+                composed,
+            };
         }
-        Message { summary, cause, remedy, saved }
+        Message { summary, cause, remedy, composed }
     }
 
     fn is_on_host(&self, key: &IssueKey) -> bool {
@@ -185,9 +190,17 @@ impl Composer {
 impl Report {
     /// Creates the report of a finding that shows the problem.
     pub(crate) fn new(key: &IssueKey, details: IssueDetails, is_unstable: bool) -> Self {
-        let mut saved = of_finding(key);
-        saved.stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
-        Self { details, phase: Phase::Present, saved, sent_remedy: None }
+        let stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
+        let Hints { is_outage, comeback, .. } = *hints(key);
+        let circumstances = Circumstances { is_outage, comeback, ..Circumstances::default() };
+        Self {
+            details,
+            phase: Phase::Present,
+            stated: stated(key).clone(),
+            stability,
+            circumstances,
+            sent_remedy: None,
+        }
     }
 
     /// Restores the report from which an event was composed.
@@ -196,27 +209,26 @@ impl Report {
         let phase = match issue.stability() {
             Stability::Recovering => Phase::Gone(without_notes(issue).to_owned()),
             _ if issue.stale => Phase::Stale(issue.cause.clone()),
-            _ if saved(&issue.key).within_limit && details.cause != without_notes(issue) => {
+            _ if stated(&issue.key).within_limit && details.cause != without_notes(issue) => {
                 Phase::Recovered(issue.cause.clone())
             }
             _ => Phase::Present,
         };
         let sent_remedy = (details.remedy != issue.remedy).then(|| issue.remedy.clone());
-        Self { details, phase, saved: of_finding(&issue.key), sent_remedy }
+        let Composed { stability, circumstances, .. } = *issue.facts.composed();
+        Self { details, phase, stated: stated(&issue.key).clone(), stability, circumstances, sent_remedy }
     }
 
     /// Enters a phase in which the detector no longer shows the problem.
     pub(crate) fn enter(&mut self, phase: Phase) {
-        let saved = &mut self.saved;
         match phase {
             Phase::Present => {}
-            Phase::Stale(_) => saved.catching_up = false,
-            Phase::Recovered(_) => saved.within_limit = true,
-            Phase::Gone(_) => saved.stability = Stability::Recovering,
+            Phase::Stale(_) => self.stated.catching_up = false,
+            Phase::Recovered(_) => self.stated.within_limit = true,
+            Phase::Gone(_) => self.stability = Stability::Recovering,
             Phase::Closed(_) => {
-                (saved.stability, saved.reason, saved.circumstances) =
-                    (Stability::Steady, None, Circumstances::default());
-                (saved.within_limit, saved.catching_up) = (false, false);
+                (self.stability, self.circumstances) = (Stability::Steady, Circumstances::default());
+                (self.stated.reason, self.stated.within_limit, self.stated.catching_up) = (None, false, false);
             }
         }
         self.phase = phase;
@@ -235,7 +247,7 @@ impl Report {
 
 /// Returns an issue in the words of its detector. A detector that continues an issue after a restart must use these.
 pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
-    let Reported { summary, cause, remedy } = Reported::of(issue).cloned().unwrap_or_default();
+    let Reported { summary, cause, remedy } = issue.facts.memo().reported.as_deref().cloned().unwrap_or_default();
     IssueDetails {
         severity: issue.severity,
         summary: summary.unwrap_or_else(|| issue.summary.clone()),
@@ -243,13 +255,6 @@ pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
         remedy: remedy.unwrap_or_else(|| without_former_advice(issue)),
         evidence: issue.evidence.clone(),
     }
-}
-
-/// Returns the attachments of a key without those of its episode.
-pub(crate) fn of_finding(key: &IssueKey) -> Saved {
-    let mut saved = saved(key).clone();
-    (saved.acknowledgement, saved.problem, saved.before_remark) = (None, None, None);
-    saved
 }
 
 /// Returns the remedy of a restored event. If an earlier version has replaced it by its safeguard, the detector's own is lost.
@@ -262,7 +267,7 @@ fn without_former_advice(issue: &IssueEvent) -> Name {
 /// Returns the cause of a restored event without the sentences that were added to it.
 fn without_notes(issue: &IssueEvent) -> &str {
     // Earlier versions did not save the notes.
-    let notes = saved(&issue.key).notes.as_deref().unwrap_or(match issue.stability() {
+    let notes = issue.facts.composed().notes.as_deref().unwrap_or(match issue.stability() {
         Stability::Recovering => GONE,
         Stability::Unstable => UNSTABLE,
         _ => "",

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::fleet;
-use tidegate_event::internal::Circumstances;
-use tidegate_event::internal::with_nodes;
+use tidegate_event::internal::{with_hints, with_nodes};
 use tidegate_event::{
     ClusterState, ClusterViews, Event, IssueEvent, IssueKey, Name, Presence, Resource, Sample, Severity, Signal,
 };
@@ -254,7 +253,7 @@ impl ClusterConsensus {
         let key = IssueKey::new(self.settings.focus.kind(), subject);
         // The summary of a fault states whether the cluster accepts writes.
         let is_outage = self.settings.focus == Focus::Nodes && key.resource().part.is_none() && check.is_outage();
-        let key = Circumstances { is_outage, ..Circumstances::default() }.apply(key);
+        let key = with_hints(key, |hints| hints.is_outage = is_outage);
         match key.resource().node {
             Some(_) => key,
             None if key.resource().part.is_some() => key,

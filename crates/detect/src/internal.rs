@@ -1,7 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Kind, as_replaced, set_within_limit};
+use tidegate_event::internal::{Kind, set_within_limit, with_hints};
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, Stability};
 
 pub use crate::by_cluster::ByCluster;
@@ -62,7 +62,7 @@ pub fn waiting_to_close(mut key: IssueKey, cause: &str, at: DateTime<Utc>) -> Fi
 
 /// Returns the finding that closes an issue at once, so that the next finding opens a new one, which notifies.
 pub fn replaced(key: IssueKey, cause: &str, at: DateTime<Utc>) -> Finding {
-    Finding::new(as_replaced(key), Condition::cleared(cause), at)
+    Finding::new(with_hints(key, |hints| hints.is_replaced = true), Condition::cleared(cause), at)
 }
 
 /// Returns whether an issue is the outage of a cluster.

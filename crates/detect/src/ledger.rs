@@ -4,7 +4,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{
-    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, saved, set_steady_times, set_times, steady_times,
+    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, set_steady_times, set_times, stated, steady_times,
 };
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability,
@@ -245,9 +245,9 @@ impl Ledger {
         let is_of_integration = |key: &IssueKey| Kind::of(key).is_some_and(|kind| kind.part == Part::Integration);
         let mut changed = Vec::new();
         for (key, entry) in self.open.iter_mut().filter(|(key, _)| is_selected(key) && !is_of_integration(key)) {
-            let labels = saved(&self.labels.apply(entry.last.key.clone())).source_labels.clone();
-            if labels != saved(&entry.last.key).source_labels {
-                entry.report.saved.source_labels = labels;
+            let labels = stated(&self.labels.apply(entry.last.key.clone())).source_labels.clone();
+            if labels != stated(&entry.last.key).source_labels {
+                entry.report.stated.source_labels = labels;
                 // Labels select the overrides of a detector.
                 entry.reconfigured_at = Some(at);
                 changed.push(key.clone());
@@ -292,14 +292,14 @@ impl Ledger {
             }
             Condition::Unknown { why } => {
                 let report = &mut self.open.get_mut(&key).filter(|entry| entry.gone.is_none())?.report;
-                report.saved.times = times;
-                report.enter(if saved(&key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
+                report.stated.times = times;
+                report.enter(if stated(&key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
                 self.update(&key, false, at)
             }
             Condition::Cleared { cause, evidence } => {
-                let is_replaced = internal::is_replaced(&key);
+                let is_replaced = internal::hints(&key).is_replaced;
                 let entry = self.open.get_mut(&key).filter(|entry| entry.gone.is_none() || is_replaced)?;
-                (entry.report.saved.times, entry.report.details.evidence) = (times, evidence);
+                (entry.report.stated.times, entry.report.details.evidence) = (times, evidence);
                 if entry.is_unstable && !is_replaced {
                     entry.gone = Some((at, cause.clone()));
                     entry.report.enter(Phase::Gone(cause));
@@ -337,12 +337,12 @@ impl Ledger {
         }
         let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
         let is_remark = entry.has_only_remarks_since(&before);
-        let circumstances = &mut entry.report.saved.circumstances;
+        let circumstances = &mut entry.report.circumstances;
         // A gossip round sets this fact. After a pause of the problem, it is outdated.
-        circumstances.has_leader = if has_returned { None } else { before.saved.circumstances.has_leader };
+        circumstances.has_leader = if has_returned { None } else { before.circumstances.has_leader };
         let is_same = before.details.remedy == entry.report.details.remedy;
         if before.sent_remedy.is_some() && is_same && self.composer.cluster(key).is_none() {
-            *circumstances = before.saved.circumstances.with_remarks_of(*circumstances);
+            *circumstances = before.circumstances.with_remarks_of(*circumstances);
             entry.report.sent_remedy = before.sent_remedy;
         }
         entry.subject = key.clone();
@@ -540,7 +540,7 @@ impl Ledger {
 
 /// Returns the times in the first finding of an episode. They can be from the clock of a node, which may be ahead.
 fn opening_times(finding: &Finding) -> ProblemTimes {
-    let times = saved(&finding.key).times.map(|stated| stated.min(finding.at));
+    let times = stated(&finding.key).times.map(|stated| stated.min(finding.at));
     ProblemTimes { began_at: times.began_at.filter(|began_at| *began_at < time::truncate(finding.at)), ..times }
 }
 

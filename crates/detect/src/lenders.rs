@@ -2,7 +2,7 @@
 //!
 //! The gossip only shows that a node is down. Its log shows why, and so what must happen before its next start.
 
-use tidegate_event::internal::{Kind, node, nodes, saved, share_node};
+use tidegate_event::internal::{Kind, node, nodes, share_node, stated};
 use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, Presence};
 
 use crate::compose::reported;
@@ -40,13 +40,13 @@ impl<'a> Lenders<'a> {
         let runs = |other: &IssueKey| {
             node(other).and_then(|name| cluster?.resolve(name)).is_some_and(|node| node.presence == Presence::Up)
         };
-        let explains = |other: &IssueKey| {
+        let explains = |IssueEvent { key: other, facts, .. }: &IssueEvent| {
             kind.explained_by.contains(&&**other.kind())
-                && saved(other).circumstances.comeback.is_none()
+                && facts.circumstances().comeback.is_none()
                 && other.resource().cluster == issue.resource().cluster
                 && if starts_any_node { !runs(other) } else { share_node(issue, other) }
         };
-        let mut lenders: Vec<&IssueEvent> = open.filter(|other| explains(&other.key)).collect();
+        let mut lenders: Vec<&IssueEvent> = open.filter(|other| explains(other)).collect();
         lenders.sort_by_cached_key(|lender| (!is_truncation(lender), !share_node(issue, &lender.key)));
         Self(lenders)
     }
@@ -58,7 +58,7 @@ impl<'a> Lenders<'a> {
     /// Returns a sentence with the cause of each, with a leading space.
     pub(crate) fn causes(&self) -> String {
         let cause = |lender: &&IssueEvent| {
-            let reason = saved(&lender.key).reason.as_deref().unwrap_or(&lender.cause);
+            let reason = stated(&lender.key).reason.as_deref().unwrap_or(&lender.cause);
             format!(" {}: {}.", reported(lender).summary, reason.trim_end_matches('.'))
         };
         self.0.iter().take(MAX_LENDERS).map(cause).collect()

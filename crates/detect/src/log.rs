@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::fleet;
-use tidegate_event::internal::{Circumstances, MACHINE_LABEL, configured_resource, is_same_node, saved, with_reason};
+use tidegate_event::internal::{MACHINE_LABEL, configured_resource, is_same_node, stated, with_hints, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, Sample, figure, text};
 
 use self::comeback::{Aftermath, Return};
@@ -117,10 +117,10 @@ impl State for LoggedIssue {
         self.details = Some(details);
         self.opened_before_start = Some(issue.opened_at.timestamp_millis());
         self.last_before_start = issue.last_seen_at().map(|at| at.timestamp_millis());
-        self.reason.clone_from(&saved(&issue.key).reason);
+        self.reason.clone_from(&stated(&issue.key).reason);
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
-        self.returned = Return::restored(saved(&issue.key).circumstances.comeback);
+        self.returned = Return::restored(issue.facts.circumstances().comeback);
     }
 
     fn skip(&mut self, pause: i64) {
@@ -203,8 +203,9 @@ impl Resources<LoggedIssue> {
         if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
             finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
         }
-        let comeback = self.get(resource).and_then(|node| node.state.returned.comeback);
-        finding.key = Circumstances { comeback, ..Circumstances::default() }.apply(finding.key);
+        if let Some(comeback) = self.get(resource).and_then(|node| node.state.returned.comeback) {
+            finding.key = with_hints(finding.key, |hints| hints.comeback = Some(comeback));
+        }
         match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
             Some(reason) => Finding { key: with_reason(finding.key, reason), ..finding },
             None => finding,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{Event, IssueEvent, IssueKey, Member, MemberRole, Resource, Signal};
 
 use crate::{Condition, Detector, Finding, IssueDetails, Ledger};
@@ -107,7 +107,7 @@ pub(crate) fn verdicts(findings: &[Finding]) -> Vec<String> {
     let verdict = |finding: &Finding| match &finding.condition {
         Condition::Met(_) => "met",
         Condition::Cleared { .. } => "cleared",
-        Condition::Unknown { .. } if saved(&finding.key).within_limit => "recovered",
+        Condition::Unknown { .. } if stated(&finding.key).within_limit => "recovered",
         Condition::Unknown { .. } => "unknown",
     };
     findings.iter().map(|finding| format!("{} {}", (finding.at - at(0)).num_seconds(), verdict(finding))).collect()

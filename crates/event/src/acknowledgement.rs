@@ -68,13 +68,13 @@ impl IssueEvent {
     /// Sets or removes the acknowledgement. The router does this; tests of sinks need it.
     pub fn with_acknowledgement(mut self, acknowledgement: Option<Acknowledgement>) -> Self {
         if self.acknowledgement() != acknowledgement.as_ref() {
-            self.key.saved_mut().acknowledgement = acknowledgement.map(Arc::new);
+            self.facts.published_mut().acknowledgement = acknowledgement.map(Arc::new);
         }
         self
     }
 
     /// Returns the acknowledgement in effect. A group has one while all its open alerts are acknowledged.
     pub fn acknowledgement(&self) -> Option<&Acknowledgement> {
-        self.key.saved().acknowledgement.as_deref()
+        self.facts.published().acknowledgement.as_deref()
     }
 }

@@ -1,121 +1,230 @@
-//! The facts of an issue as data: when its problem began, when it was last seen, and its current and worst value.
-//!
-//! A detector adds the start of the problem to the key of its finding. The ledger keeps that time, and records the first
-//! finding without the problem as the end.
+//! The values that the router adds to an issue event. Each has one writer.
 
-use chrono::{DateTime, TimeDelta, Utc};
-use serde::{Serialize, Serializer};
+use std::sync::{Arc, LazyLock};
 
-use crate::{IssueEvent, IssueKey, Reading, figure, time};
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 
-/// The readings without a threshold whose higher values are worse, besides backlogs.
-const GROWING: [&str; 5] = [
-    "kurrentdb.commit_wait_seconds",
-    "kurrentdb.writer_blocked_seconds",
-    "kurrentdb.recent_starts",
-    "kurrentdb.current_incoming_grpc_calls",
-    "kurrentdb.kestrel_connections",
-];
+use crate::addressee::Addressee;
+use crate::circumstances::{BeforeRemark, Circumstances};
+use crate::onset::Onset;
+use crate::problem::WorstState;
+use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
-/// The times of a problem. Its issue often opens and closes minutes later.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub struct ProblemTimes {
-    /// `None` if it began when the issue opened.
-    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_time")]
-    pub began_at: Option<DateTime<Utc>>,
-    /// `None` if it has lasted until the event.
-    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_time")]
-    pub last_seen_at: Option<DateTime<Utc>>,
+static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
+
+/// The values that the router adds to an [`IssueEvent`], such as its acknowledgement. Cheap to clone.
+///
+/// The methods of the event read and set them. Two are equal if their events have the same JSON form.
+#[derive(Debug, Clone, Default)]
+pub struct Facts(Option<Arc<Parts>>);
+
+#[derive(Debug, Clone, Default)]
+struct Parts {
+    published: Published,
+    memo: Memo,
+    presentation: Presentation,
 }
 
-impl ProblemTimes {
-    /// Converts both times, for example to another clock.
-    pub fn map(self, convert: impl Fn(DateTime<Utc>) -> DateTime<Utc>) -> Self {
-        let convert = |at| time::truncate(convert(at));
-        Self { began_at: self.began_at.map(convert), last_seen_at: self.last_seen_at.map(convert) }
+/// The facts in the JSON form.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Published {
+    /// From the ledger, and for a group from the pipeline.
+    pub(crate) composed: Composed,
+    pub(crate) acknowledgement: Option<Arc<Acknowledgement>>,
+    pub(crate) before_remark: Option<Arc<BeforeRemark>>,
+    /// From the history.
+    pub(crate) problem: Option<Arc<WorstState>>,
+    /// From the pipeline.
+    pub(crate) addressee: Option<Arc<Addressee>>,
+    pub(crate) moved: bool,
+}
+
+/// The facts that describe the texts of an event.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Composed {
+    /// Whether the problem comes and goes.
+    pub stability: Stability,
+    /// The sentences that the ledger has added at the end of the cause, each with a leading space.
+    pub notes: Option<Name>,
+    /// The state of its cluster, as far as its message depends on that.
+    pub circumstances: Circumstances,
+    /// Whether its part is a volume of a machine that a pod has mounted below `/host`. Its texts lack that prefix.
+    pub is_on_host: bool,
+}
+
+/// The facts that the ledger needs after a restart. They are in the record of an episode, and not in the JSON form of its event.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Memo {
+    /// `None` if no text differs, or if an earlier version has saved the event.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reported: Option<Arc<Reported>>,
+    /// `None` if the problem is new since it began.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub onset: Option<Onset>,
+}
+
+impl Memo {
+    /// Returns whether a JSON text has the name of any field.
+    pub fn may_be_in(json: &str) -> bool {
+        [r#""reported":"#, r#""onset":"#].iter().any(|field| json.contains(field))
     }
 }
 
-/// Sets the times of a key.
-pub fn set_times(key: &mut IssueKey, times: ProblemTimes) {
-    if key.saved().times != times {
-        key.saved_mut().times = times;
-    }
+/// The facts that are never saved. The lane and the links set them for each delivery.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Presentation {
+    pub(crate) guide: Option<Guide>,
+    pub(crate) notice: Option<Notice>,
+    /// The address of the page of the episode.
+    pub(crate) url: Option<Name>,
+    pub(crate) escalation: Option<Arc<Escalation>>,
+    /// The event that a plain one stands for.
+    pub(crate) full: Option<Arc<IssueEvent>>,
+    /// From the ledger, once the machine's clock has been set.
+    pub(crate) steady: Option<SteadyTimes>,
 }
 
-/// Converts the times of a key.
-pub fn map_times(key: &mut IssueKey, convert: impl Fn(DateTime<Utc>) -> DateTime<Utc>) {
-    set_times(key, key.saved().times.map(convert));
+/// The texts that a detector has reported, where they differ from those of the event.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reported {
+    /// The summary.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The cause.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The remedy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<Name>,
 }
 
-impl IssueKey {
-    /// Sets when the problem began, for a finding that opens its issue later. It is not part of the identity.
-    pub fn with_began_at(mut self, at: DateTime<Utc>) -> Self {
-        self.saved_mut().times.began_at = Some(time::truncate(at));
-        self
-    }
+/// The times of an event by the router's steady clock.
+#[derive(Debug, Clone, Copy)]
+pub struct SteadyTimes {
+    /// When tidegate opened the episode. An alert can have begun long before.
+    pub received_at: DateTime<Utc>,
+    /// When the event occurred.
+    pub at: DateTime<Utc>,
+}
 
-    /// Sets when the problem was last seen, for an issue that stays open after an occurrence such as a log line.
+/// The remaining steps of an issue that nobody has acknowledged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Escalation {
+    /// When each integration receives the issue, the earliest first. No edit follows when one of them does.
     ///
-    /// It is not part of the identity. Without it, the problem lasts until a finding no longer shows it.
-    pub fn with_last_seen_at(mut self, at: DateTime<Utc>) -> Self {
-        self.saved_mut().times.last_seen_at = Some(time::truncate(at));
-        self
+    /// It lacks the integrations for which the issue is muted or inhibited, and so can be empty.
+    pub steps: Vec<(DateTime<Utc>, Name)>,
+    /// The command that acknowledges the episode, for a chat without a button or a link.
+    pub command: Option<String>,
+}
+
+impl Facts {
+    pub(crate) fn new(published: Published) -> Self {
+        let is_needed = published != NO_PARTS.published;
+        Self(is_needed.then(|| Arc::new(Parts { published, ..Parts::default() })))
+    }
+
+    fn parts(&self) -> &Parts {
+        self.0.as_deref().unwrap_or(&NO_PARTS)
+    }
+
+    /// Copies the parts if they are shared.
+    fn parts_mut(&mut self) -> &mut Parts {
+        Arc::make_mut(self.0.get_or_insert_default())
+    }
+
+    pub(crate) fn published(&self) -> &Published {
+        &self.parts().published
+    }
+
+    pub(crate) fn published_mut(&mut self) -> &mut Published {
+        &mut self.parts_mut().published
+    }
+
+    pub(crate) fn presentation(&self) -> &Presentation {
+        &self.parts().presentation
+    }
+
+    pub(crate) fn presentation_mut(&mut self) -> &mut Presentation {
+        &mut self.parts_mut().presentation
     }
 }
 
-impl IssueEvent {
-    /// Returns when the problem was first measured. That can be long before the issue opened.
-    pub fn began_at(&self) -> DateTime<Utc> {
-        self.key.saved().times.began_at.map_or(self.opened_at, |at| at.min(self.opened_at))
+/// For the other crates of tidegate. A setter allocates only for a change.
+#[doc(hidden)]
+impl Facts {
+    pub fn composed(&self) -> &Composed {
+        &self.published().composed
     }
 
-    /// Returns when the problem was last seen; `None` while each measurement shows it.
-    pub fn last_seen_at(&self) -> Option<DateTime<Utc>> {
-        let closed_at = self.is_closed().then_some(self.at);
-        let seen_at = self.key.saved().times.last_seen_at.into_iter().chain(closed_at).min()?;
-        Some(seen_at.max(self.began_at()))
+    pub fn set_composed(&mut self, composed: Composed) {
+        if *self.composed() != composed {
+            self.published_mut().composed = composed;
+        }
     }
 
-    /// Returns how long the problem has lasted until this event. It excludes the wait before a close.
-    pub fn duration(&self) -> TimeDelta {
-        self.duration_until(self.at)
+    pub fn circumstances(&self) -> Circumstances {
+        self.composed().circumstances
     }
 
-    /// Like [`duration`](Self::duration), but a problem that goes on counts until `now`.
-    pub fn duration_until(&self, now: DateTime<Utc>) -> TimeDelta {
-        self.last_seen_at().unwrap_or(now) - self.began_at()
+    pub fn before_remark(&self) -> Option<&Arc<BeforeRemark>> {
+        self.published().before_remark.as_ref()
     }
 
-    /// Formats the start and the duration of the problem: `2026-11-24 03:00:00 UTC, for 2 h 5 min`.
-    pub fn since(&self) -> String {
-        figure::since(self.began_at(), self.last_seen_at().unwrap_or(self.at))
+    pub fn set_before_remark(&mut self, before: Option<Arc<BeforeRemark>>) {
+        if self.before_remark() != before.as_ref() {
+            self.published_mut().before_remark = before;
+        }
     }
 
-    /// Like [`since`](Self::since), for a message that is not edited as time passes. An open issue has only its start.
-    #[doc(hidden)]
-    pub fn since_for_message(&self) -> String {
-        if self.is_closed() { self.since() } else { figure::time(self.began_at()) }
+    /// Returns the worst state of an own issue that has recovered or closed.
+    pub fn problem(&self) -> Option<&WorstState> {
+        self.published().problem.as_deref()
     }
 
-    /// Returns the reading that shows how bad the problem is; `None` if no number does.
-    pub fn value(&self) -> Option<&Reading> {
-        magnitude(&self.evidence)
+    pub fn set_problem(&mut self, problem: Option<WorstState>) {
+        if self.problem() != problem.as_ref() {
+            self.published_mut().problem = problem.map(Arc::new);
+        }
     }
 
-    /// Returns the worst [`value`](Self::value) of an episode that has recovered or closed.
-    pub fn worst_value(&self) -> Option<&Reading> {
-        self.key.saved().problem.as_ref()?.value.as_ref()
+    /// Returns the member whose channel or responders a group has, if a template selects them.
+    pub fn addressee(&self) -> Option<&Arc<Addressee>> {
+        self.published().addressee.as_ref()
+    }
+
+    /// Creates the facts of a group.
+    pub fn of_group(addressee: Option<Arc<Addressee>>, circumstances: Circumstances) -> Self {
+        let composed = Composed { circumstances, ..Composed::default() };
+        Self::new(Published { composed, addressee, ..Published::default() })
+    }
+
+    pub fn memo(&self) -> &Memo {
+        &self.parts().memo
+    }
+
+    /// Copies the facts if they are shared.
+    pub fn memo_mut(&mut self) -> &mut Memo {
+        &mut self.parts_mut().memo
+    }
+
+    /// Returns the steps that a chat message announces.
+    pub fn escalation(&self) -> Option<&Escalation> {
+        self.presentation().escalation.as_deref()
+    }
+
+    pub fn set_escalation(&mut self, escalation: Option<Escalation>) {
+        if self.escalation() != escalation.as_ref() {
+            self.presentation_mut().escalation = escalation.map(Arc::new);
+        }
     }
 }
 
-/// Returns the reading that shows how bad a problem is. Without a threshold, a higher value is worse.
-pub fn magnitude(readings: &[Reading]) -> Option<&Reading> {
-    let grows = |reading: &&Reading| GROWING.contains(&&*reading.name) || reading.name.ends_with("backlog");
-    readings.first().filter(|first| first.limit.is_some()).or_else(|| readings.iter().find(grows))
-}
-
-#[expect(clippy::ref_option, reason = "serde passes a reference")]
-fn optional_time<S: Serializer>(at: &Option<DateTime<Utc>>, serializer: S) -> Result<S::Ok, S::Error> {
-    at.map(time::format).serialize(serializer)
+impl PartialEq for Facts {
+    fn eq(&self, other: &Self) -> bool {
+        self.published() == other.published()
+    }
 }

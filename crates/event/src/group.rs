@@ -114,7 +114,7 @@ impl From<&IssueEvent> for GroupedAlert {
             starts_at: issue.opened_at,
             ends_at: issue.is_closed().then_some(issue.at),
             expired: false,
-            routing_labels: issue.key.saved().raised.then(|| issue.key.routing_labels(Some(issue.severity))),
+            routing_labels: issue.key.stated().raised.then(|| issue.key.routing_labels(Some(issue.severity))),
         }
     }
 }
@@ -122,12 +122,12 @@ impl From<&IssueEvent> for GroupedAlert {
 impl IssueEvent {
     /// Sets the reason to notify. The router does this for a delivery; it is not part of the JSON form.
     pub fn with_notice(mut self, notice: Notice) -> Self {
-        self.key.transient_mut().notice = Some(notice);
+        self.facts.presentation_mut().notice = Some(notice);
         self
     }
 
     /// Returns the reason why this event must notify people, if it is not the first or a more severe one.
     pub fn notice(&self) -> Option<Notice> {
-        self.key.transient().notice
+        self.facts.presentation().notice
     }
 }

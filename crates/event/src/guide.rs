@@ -80,20 +80,20 @@ impl Guide {
 impl IssueEvent {
     /// Sets the location of the guide. The router does this for each delivery; it is not part of the JSON form.
     pub fn with_guide(mut self, guide: Guide) -> Self {
-        self.key.transient_mut().guide = Some(guide);
+        self.facts.presentation_mut().guide = Some(guide);
         self
     }
 
     /// Returns the URL of the guide's section on this issue, if the [guide](Self::with_guide) is a page that
     /// [explains](Guide::explains) it.
     pub fn guide_url(&self) -> Option<String> {
-        self.key.transient().guide.as_ref()?.url(&self.key)
+        self.facts.presentation().guide.as_ref()?.url(&self.key)
     }
 
     /// Returns the command that prints the guide's section on this issue, such as `tidegate guide disk-usage`, if the
     /// [guide](Self::with_guide) is a command that [explains](Guide::explains) it.
     pub fn guide_command(&self) -> Option<String> {
-        let Location::Command(command) = &*self.key.transient().guide.as_ref()?.0 else { return None };
+        let Location::Command(command) = &*self.facts.presentation().guide.as_ref()?.0 else { return None };
         Guide::explains(&self.key).then(|| format!("{command} {}", self.key.kind()))
     }
 }

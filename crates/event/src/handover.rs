@@ -2,23 +2,24 @@
 
 use std::sync::Arc;
 
-use crate::attachments::Saved;
+use crate::facts::{Memo, Published};
+use crate::stated::Stated;
 use crate::{IssueEvent, IssueState, Name};
 
 impl IssueEvent {
     /// Returns whether this close ends an alert because its issue has other recipients now. The problem may still exist.
     pub fn is_moved(&self) -> bool {
-        self.key.saved().moved
+        self.facts.published().moved
     }
 }
 
 /// Returns the close that ends the alert for `last` as [moved](IssueEvent::is_moved).
 pub fn to_moved(last: &IssueEvent) -> IssueEvent {
-    let mut key = last.key.clone();
-    key.saved_mut().moved = true;
-    key.saved_mut().problem = None;
+    let mut facts = last.facts.clone();
+    facts.published_mut().moved = true;
+    facts.set_problem(None);
     IssueEvent {
-        key,
+        facts,
         state: IssueState::Closed,
         cause: "This alert has moved to other recipients, and gets no more updates here.".to_owned(),
         remedy: Name::default(),
@@ -30,7 +31,7 @@ pub fn to_moved(last: &IssueEvent) -> IssueEvent {
 /// Returns a close with only the identity of its alert. It counts as [plain](IssueEvent::is_plain), so it gets no templates.
 pub fn without_text(closed: &IssueEvent) -> IssueEvent {
     let mut key = closed.key.clone();
-    *key.saved_mut() = Saved { moved: closed.is_moved(), ..Saved::default() };
+    *key.stated_mut() = Stated::default();
     let mut bare = IssueEvent {
         key,
         summary: String::new(),
@@ -39,7 +40,9 @@ pub fn without_text(closed: &IssueEvent) -> IssueEvent {
         evidence: Vec::new(),
         ..closed.clone()
     };
-    bare.key.transient_mut().full = Some(Arc::new(bare.clone()));
+    *bare.facts.published_mut() = Published { moved: closed.is_moved(), ..Published::default() };
+    *bare.facts.memo_mut() = Memo::default();
+    bare.facts.presentation_mut().full = Some(Arc::new(bare.clone()));
     bare
 }
 

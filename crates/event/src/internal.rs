@@ -2,12 +2,11 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-pub use crate::attachments::{
-    Addressee, BeforeRemark, Circumstances, Comeback, Escalation, Reported, Saved, SteadyTimes, WorstState,
-};
+pub use crate::addressee::Addressee;
+pub use crate::circumstances::{BeforeRemark, Circumstances, Comeback};
 pub use crate::cluster::Replication;
 pub use crate::encoded_labels::EncodedLabels;
-pub use crate::facts::{ProblemTimes, magnitude, map_times, set_times};
+pub use crate::facts::{Composed, Escalation, Memo, Reported, SteadyTimes};
 pub use crate::handover::{is_without_text, to_moved, without_text};
 pub use crate::host_path::{has_host_path, without_host_paths};
 pub use crate::kind::{
@@ -23,10 +22,12 @@ pub use crate::node_name::{NodeAgent, Pod, has_port, host, is_name_of, is_same_n
 pub use crate::onset::Onset;
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
+pub use crate::problem::{ProblemTimes, WorstState, magnitude, map_times, set_times};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
 pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
+pub use crate::stated::{Hints, Stated};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 pub use crate::trace::{Resolution, Trace};
 pub use crate::wording::{has_same_counts, has_same_wording};
@@ -55,116 +56,109 @@ pub fn is_permanent(key: &IssueKey) -> bool {
     Kind::of(key).is_some_and(|kind| kind.is_permanent)
 }
 
-/// Returns the saved attachments of a key.
-pub fn saved(key: &IssueKey) -> &Saved {
-    key.saved()
+/// Returns what a key states next to its identity.
+pub fn stated(key: &IssueKey) -> &Stated {
+    key.stated()
 }
 
-/// Replaces the saved attachments of a key.
-pub fn with_saved(mut key: IssueKey, saved: Saved) -> IssueKey {
-    if *key.saved() != saved {
-        *key.saved_mut() = saved;
+/// Replaces what a key [states](stated).
+pub fn with_stated(mut key: IssueKey, stated: Stated) -> IssueKey {
+    if *key.stated() != stated {
+        *key.stated_mut() = stated;
     }
     key
 }
 
-/// Returns a key with the [reason](Saved::reason) for the issues that it explains.
+/// Returns a key with the [reason](Stated::reason) for the issues that it explains.
 pub fn with_reason(mut key: IssueKey, reason: &str) -> IssueKey {
-    key.saved_mut().reason = Some(reason.into());
+    key.stated_mut().reason = Some(reason.into());
     key
 }
 
-/// Returns a key with its [source labels](Saved::source_labels).
+/// Returns a key with its [source labels](Stated::source_labels).
 pub fn with_source_labels(mut key: IssueKey, labels: Labels) -> IssueKey {
-    if key.saved().source_labels != labels {
-        key.saved_mut().source_labels = labels;
+    if key.stated().source_labels != labels {
+        key.stated_mut().source_labels = labels;
     }
     key
 }
 
-/// Returns the key of an issue that the program [has raised](Saved::raised).
+/// Returns the key of an issue that the program [has raised](Stated::raised).
 pub fn as_raised(mut key: IssueKey) -> IssueKey {
     if key.origin() == crate::Origin::Alert {
-        key.saved_mut().raised = true;
+        key.stated_mut().raised = true;
     }
     key
 }
 
 /// Returns whether an issue comes from this process. It then has the configured labels, and its severity can change.
 pub fn is_own_or_raised(key: &IssueKey) -> bool {
-    key.origin() == crate::Origin::Own || key.saved().raised
+    key.origin() == crate::Origin::Own || key.stated().raised
 }
 
-/// Returns a key with its [incident](Saved::incident).
+/// Returns a key with its [incident](Stated::incident).
 pub fn with_incident(mut key: IssueKey, incident: Name) -> IssueKey {
-    key.saved_mut().incident = Some(incident);
+    key.stated_mut().incident = Some(incident);
     key
 }
 
-/// Returns the key of an issue whose consumer is [catching up](Saved::catching_up).
+/// Returns the key of an issue whose consumer is [catching up](Stated::catching_up).
 pub fn as_catching_up(mut key: IssueKey) -> IssueKey {
-    key.saved_mut().catching_up = true;
+    key.stated_mut().catching_up = true;
     key
 }
 
 /// Returns whether an open issue is ending by itself. It then neither escalates nor causes reminders.
 pub fn is_subsiding(issue: &IssueEvent) -> bool {
-    issue.waits_to_close() || issue.key.saved().catching_up
+    issue.waits_to_close() || issue.key.stated().catching_up
 }
 
-/// Returns the key for a finding that closes an issue only so that a new one can open.
-pub fn as_replaced(mut key: IssueKey) -> IssueKey {
-    key.transient_mut().is_replaced = true;
+/// Returns the hints in the key of a finding.
+pub fn hints(key: &IssueKey) -> &Hints {
+    key.hints()
+}
+
+/// Returns the key of a finding with changed [`hints`].
+pub fn with_hints(mut key: IssueKey, change: impl FnOnce(&mut Hints)) -> IssueKey {
+    change(key.hints_mut());
     key
 }
 
-/// Returns the steps that a chat message announces.
-pub fn escalation(issue: &IssueEvent) -> Option<&Escalation> {
-    issue.key.transient().escalation.as_deref()
-}
-
-/// Sets or removes the [`escalation`].
-pub fn set_escalation(issue: &mut IssueEvent, escalation: Option<Escalation>) {
-    issue.key.transient_mut().escalation = escalation.map(Into::into);
+/// Returns a key with the identity of `other`.
+pub fn with_identity(key: &IssueKey, mut other: IssueKey) -> IssueKey {
+    other.stated_mut().clone_from(key.stated());
+    other.hints_mut().clone_from(key.hints());
+    other
 }
 
 /// Returns the resource for the line `Where` of a message. The parts that only distinguish built-in issues are left out.
-pub fn location(key: &IssueKey) -> Resource {
+pub fn location(issue: &IssueEvent) -> Resource {
+    let key = &issue.key;
     match Kind::of(key).map(|kind| kind.part) {
         Some(Part::Other | Part::Integration) => key.resource().without_part(),
         _ => match key.resource().part.as_deref() {
-            Some(part) if key.saved().is_on_host => key.resource().clone().with_part(without_host_paths(part)),
+            Some(part) if issue.facts.composed().is_on_host => {
+                key.resource().clone().with_part(without_host_paths(part))
+            }
             _ => key.resource().clone(),
         },
     }
 }
 
-/// Returns whether a key is from [`as_replaced`].
-pub fn is_replaced(key: &IssueKey) -> bool {
-    key.transient().is_replaced
-}
-
 /// The start of the summary of an issue that [has recovered](IssueEvent::is_recovered).
 pub const RECOVERED: &str = "Recovered: ";
 
-/// Sets whether the value of a finding is [back within its limit](Saved::within_limit).
+/// Sets whether the value of a finding is [back within its limit](Stated::within_limit).
 pub fn set_within_limit(key: &mut IssueKey, is_within: bool) {
-    if key.saved().within_limit != is_within {
-        key.saved_mut().within_limit = is_within;
-    }
-}
-
-/// Sets the [worst state](Saved::problem) of an episode.
-pub fn set_problem(issue: &mut IssueEvent, problem: Option<WorstState>) {
-    if issue.key.saved().problem.as_deref() != problem.as_ref() {
-        issue.key.saved_mut().problem = problem.map(Into::into);
+    if key.stated().within_limit != is_within {
+        key.stated_mut().within_limit = is_within;
     }
 }
 
 /// Returns a key with the hash for its [ID in a pager](IssueKey::pager_id).
 pub fn with_agent(mut key: IssueKey, agent: Option<u32>) -> IssueKey {
-    if key.transient().agent != agent {
-        key.transient_mut().agent = agent;
+    if key.alias().agent != agent {
+        key.alias_mut().agent = agent;
     }
     key
 }
@@ -172,26 +166,26 @@ pub fn with_agent(mut key: IssueKey, agent: Option<u32>) -> IssueKey {
 /// Returns the times from which durations count.
 pub fn steady_times(issue: &IssueEvent) -> SteadyTimes {
     let own = || SteadyTimes { received_at: issue.episode.opened_at().unwrap_or(issue.opened_at), at: issue.at };
-    issue.key.transient().steady.as_deref().copied().unwrap_or_else(own)
+    issue.facts.presentation().steady.unwrap_or_else(own)
 }
 
 /// Sets the [`steady_times`].
 pub fn set_steady_times(issue: &mut IssueEvent, times: SteadyTimes) {
-    issue.key.transient_mut().steady = Some(Box::new(times));
+    issue.facts.presentation_mut().steady = Some(times);
 }
 
 /// Moves the time of an event forward to `at`. Its steady time keeps its distance, which is the offset of the machine's clock.
 pub fn advance_time(issue: &mut IssueEvent, at: DateTime<Utc>) {
     let step = (crate::time::truncate(at) - issue.at).max(TimeDelta::zero());
     issue.at += step;
-    if let Some(times) = issue.key.transient().steady.as_deref().copied() {
+    if let Some(times) = issue.facts.presentation().steady {
         set_steady_times(issue, SteadyTimes { at: times.at.checked_add_signed(step).unwrap_or(times.at), ..times });
     }
 }
 
 /// Returns the key of an issue of a whole cluster, with the nodes that it is about. They are not part of the identity.
 pub fn with_nodes(mut key: IssueKey, nodes: Vec<Name>) -> IssueKey {
-    key.transient_mut().nodes = Some(nodes.into());
+    key.hints_mut().nodes = Some(nodes.into());
     key
 }
 
@@ -199,31 +193,31 @@ pub fn with_nodes(mut key: IssueKey, nodes: Vec<Name>) -> IssueKey {
 pub fn nodes(key: &IssueKey) -> &[Name] {
     match &key.resource().node {
         Some(node) => std::slice::from_ref(node),
-        None => key.transient().nodes.as_deref().unwrap_or_default(),
+        None => key.hints().nodes.as_deref().unwrap_or_default(),
     }
 }
 
-/// Returns a key with the [address](Saved::node_address) of its node.
+/// Returns a key with the [address](Stated::node_address) of its node.
 pub fn with_node_address(mut key: IssueKey, address: Option<Name>) -> IssueKey {
-    if key.saved().node_address != address {
-        key.saved_mut().node_address = address;
+    if key.stated().node_address != address {
+        key.stated_mut().node_address = address;
     }
     key
 }
 
 /// Returns the names of the [`nodes`] of an issue, and the address of one that is named by its log.
 pub fn node_names(key: &IssueKey) -> impl Iterator<Item = &Name> {
-    nodes(key).iter().chain(&key.saved().node_address)
+    nodes(key).iter().chain(&key.stated().node_address)
 }
 
 /// Returns the polled node of an issue, or else the node that the issue itself names.
 pub fn node(key: &IssueKey) -> Option<&Name> {
-    key.saved().node_address.as_ref().or(key.resource().node.as_ref())
+    key.stated().node_address.as_ref().or(key.resource().node.as_ref())
 }
 
 /// Returns whether two issues are about the same node. Only names that the gossip has not resolved are compared by their form.
 pub fn share_node(one: &IssueKey, other: &IssueKey) -> bool {
-    let is_resolved = one.saved().node_address.is_some() || other.saved().node_address.is_some();
+    let is_resolved = one.stated().node_address.is_some() || other.stated().node_address.is_some();
     let is_same = |name: &Name, other: &Name| name == other || (!is_resolved && may_be_same_node(name, other));
     one.resource().cluster == other.resource().cluster
         && node_names(one).any(|name| node_names(other).any(|other| is_same(name, other)))

@@ -2,11 +2,13 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::kind::Kind;
-use crate::{EpisodeId, IssueKey, Name, Severity, time};
+use crate::{EpisodeId, Facts, IssueKey, Name, Severity, time};
 
 /// A change of an issue. An episode has one or more [`Open`](IssueState::Open) events, then one
 /// [`Closed`](IssueState::Closed).
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+///
+/// Two events are equal if they have the same JSON form. To create one, use [`new`](Self::new), and then set the other fields.
+#[derive(Debug, Clone)]
 pub struct IssueEvent {
     /// The kind of issue and the affected resource.
     pub key: IssueKey,
@@ -25,18 +27,16 @@ pub struct IssueEvent {
     /// The recommended action.
     pub remedy: Name,
     /// The measured values.
-    #[serde(default)]
     pub evidence: Vec<Reading>,
     /// Whether measurements are missing, so the issue may have changed since. A closed alert is stale if its sender
     /// no longer reports it, but has not resolved it.
-    #[serde(default)]
     pub stale: bool,
     /// When the episode opened; for an alert, its `startsAt`.
-    #[serde(with = "time")]
     pub opened_at: DateTime<Utc>,
     /// When this event occurred.
-    #[serde(with = "time")]
     pub at: DateTime<Utc>,
+    /// The values that the router adds, such as the [acknowledgement](Self::acknowledgement).
+    pub facts: Facts,
 }
 
 /// The state of an issue.
@@ -99,6 +99,7 @@ impl IssueEvent {
             stale: false,
             opened_at: at,
             at,
+            facts: Facts::default(),
         }
     }
 
@@ -125,6 +126,31 @@ impl IssueEvent {
         let readings: usize =
             self.evidence.iter().map(|reading| size_of::<Reading>() + reading.name.len() + reading.unit.len()).sum();
         self.key.text_bytes() + self.summary.len() + self.cause.len() + self.remedy.len() + readings
+    }
+}
+
+impl PartialEq for IssueEvent {
+    fn eq(&self, other: &Self) -> bool {
+        let Self {
+            key,
+            episode,
+            sequence,
+            state,
+            severity,
+            summary,
+            cause,
+            remedy,
+            evidence,
+            stale,
+            opened_at,
+            at,
+            facts,
+        } = self;
+        (key, episode, sequence, state, severity) == (&other.key, &other.episode, &other.sequence, &other.state, &other.severity)
+            && (summary, cause, remedy, evidence) == (&other.summary, &other.cause, &other.remedy, &other.evidence)
+            && (stale, opened_at, at, facts) == (&other.stale, &other.opened_at, &other.at, &other.facts)
+            // The `==` of a key compares only its identity.
+            && key.stated() == other.key.stated()
     }
 }
 

@@ -2,12 +2,8 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use chrono::{DateTime, Utc};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::attachments::{Addressee, BeforeRemark, Circumstances, Saved, Transient, WorstState};
-use crate::facts::ProblemTimes;
-use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
+use crate::stated::{Alias, Hints, Stated};
+use crate::{GroupContent, Labels, Name, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -27,8 +23,9 @@ struct Inner {
     labels: Labels,
     /// The digest of the labels; zero without any.
     digest: [u8; 16],
-    saved: Saved,
-    transient: Transient,
+    stated: Stated,
+    hints: Hints,
+    alias: Alias,
 }
 
 impl IssueKey {
@@ -49,8 +46,8 @@ impl IssueKey {
 
     /// Sets the annotations, such as `runbook_url`. They are not part of the identity.
     pub fn with_annotations(mut self, annotations: Labels) -> Self {
-        if self.saved().annotations != annotations {
-            self.saved_mut().annotations = annotations;
+        if self.stated().annotations != annotations {
+            self.stated_mut().annotations = annotations;
         }
         self
     }
@@ -58,39 +55,46 @@ impl IssueKey {
     /// Sets labels that an own issue has in its [view as labels](Self::label_view), such as those of a series. They are
     /// not part of the identity.
     pub fn with_extra_labels(mut self, labels: Labels) -> Self {
-        if self.saved().extra_labels != labels {
-            self.saved_mut().extra_labels = labels;
+        if self.stated().extra_labels != labels {
+            self.stated_mut().extra_labels = labels;
         }
         self
     }
 
     /// Sets the alerts of a group. They are not part of the identity.
     pub fn with_group(mut self, content: GroupContent) -> Self {
-        self.saved_mut().group = Some(Arc::new(content));
+        self.stated_mut().group = Some(Arc::new(content));
         self
     }
 
     /// Returns the alerts of a group; `None` for other issues.
     pub fn group(&self) -> Option<&GroupContent> {
-        self.saved().group.as_deref()
+        self.stated().group.as_deref()
     }
 
-    pub(crate) fn saved(&self) -> &Saved {
-        &self.inner.saved
+    pub(crate) fn stated(&self) -> &Stated {
+        &self.inner.stated
     }
 
-    /// Copies the key if it is shared.
-    pub(crate) fn saved_mut(&mut self) -> &mut Saved {
-        &mut Arc::make_mut(&mut self.inner).saved
+    /// Copies the key if it is shared, as do the other methods that end in `_mut`.
+    pub(crate) fn stated_mut(&mut self) -> &mut Stated {
+        &mut Arc::make_mut(&mut self.inner).stated
     }
 
-    pub(crate) fn transient(&self) -> &Transient {
-        &self.inner.transient
+    pub(crate) fn hints(&self) -> &Hints {
+        &self.inner.hints
     }
 
-    /// Copies the key if it is shared.
-    pub(crate) fn transient_mut(&mut self) -> &mut Transient {
-        &mut Arc::make_mut(&mut self.inner).transient
+    pub(crate) fn hints_mut(&mut self) -> &mut Hints {
+        &mut Arc::make_mut(&mut self.inner).hints
+    }
+
+    pub(crate) fn alias(&self) -> &Alias {
+        &self.inner.alias
+    }
+
+    pub(crate) fn alias_mut(&mut self) -> &mut Alias {
+        &mut Arc::make_mut(&mut self.inner).alias
     }
 
     /// Returns the labels. The issues of detectors have none.
@@ -100,12 +104,12 @@ impl IssueKey {
 
     /// Returns the annotations.
     pub fn annotations(&self) -> &Labels {
-        &self.saved().annotations
+        &self.stated().annotations
     }
 
     /// Returns the [extra labels](Self::with_extra_labels) of an own issue.
     pub fn extra_labels(&self) -> &Labels {
-        &self.saved().extra_labels
+        &self.stated().extra_labels
     }
 
     /// Returns the kind of issue.
@@ -127,8 +131,8 @@ impl IssueKey {
     /// Other bytes than `[A-Za-z0-9.-]` are written as `_` and two upper-case hexadecimal digits. A longer id is cut after at
     /// most 188 bytes, followed by `_h.` and the SHA-256 of the whole id.
     pub fn id(&self) -> String {
-        if let Some(full) = &self.transient().full {
-            return full.key.id();
+        if let Some(full) = &self.alias().full {
+            return full.id();
         }
         let Resource { cluster, node, part } = &self.inner.resource;
         let mut id = String::with_capacity(LONGEST.min(self.inner.kind.len() + self.inner.resource.text_bytes() + 64));
@@ -148,15 +152,15 @@ impl IssueKey {
     /// Returns the ID for a pager: the [id](Self::id), followed by `_a.` and a hash of the router's name if another router can
     /// have a different issue with the same id. It has the same limits, and never changes within an episode.
     pub fn pager_id(&self) -> String {
-        let Some(agent) = self.transient().agent else { return self.id() };
+        let Some(agent) = self.alias().agent else { return self.id() };
         let id = format!("{}_a.{agent:08x}", self.id());
         if id.len() > LONGEST { shorten(&id) } else { id }
     }
 
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
-        let Inner { kind, resource, labels, saved, .. } = &*self.inner;
-        let all = [labels, &saved.annotations, &saved.extra_labels, &saved.source_labels];
+        let Inner { kind, resource, labels, stated, .. } = &*self.inner;
+        let all = [labels, &stated.annotations, &stated.extra_labels, &stated.source_labels];
         let pairs: usize = all.into_iter().map(Labels::text_bytes).sum();
         let group = self.group().map_or(0, GroupContent::text_bytes);
         kind.len() + resource.text_bytes() + pairs + group
@@ -254,112 +258,5 @@ impl fmt::Display for IssueKey {
             return write!(f, "{}", self.inner.kind);
         }
         write!(f, "{} at {}", self.inner.kind, self.inner.resource)
-    }
-}
-
-/// It repeats the fields of [`Saved`], because `flatten` would buffer the members of each group.
-#[derive(Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
-struct Wire {
-    kind: Name,
-    resource: Resource,
-    #[serde(default)]
-    labels: Labels,
-    #[serde(default)]
-    annotations: Labels,
-    #[serde(default)]
-    extra_labels: Labels,
-    #[serde(default)]
-    source_labels: Labels,
-    #[serde(default)]
-    node_address: Option<Name>,
-    #[serde(default)]
-    incident: Option<Name>,
-    #[serde(default)]
-    group: Option<GroupContent>,
-    #[serde(default)]
-    addressee: Option<Addressee>,
-    #[serde(default)]
-    acknowledgement: Option<Acknowledgement>,
-    #[serde(default)]
-    stability: Stability,
-    #[serde(default)]
-    notes: Option<Name>,
-    #[serde(default)]
-    reason: Option<Name>,
-    #[serde(default)]
-    within_limit: bool,
-    #[serde(default)]
-    catching_up: bool,
-    #[serde(default)]
-    circumstances: Circumstances,
-    #[serde(default)]
-    before_remark: Option<BeforeRemark>,
-    #[serde(default)]
-    began_at: Option<DateTime<Utc>>,
-    #[serde(default)]
-    last_seen_at: Option<DateTime<Utc>>,
-    #[serde(default)]
-    problem: Option<WorstState>,
-    #[serde(default)]
-    moved: bool,
-    #[serde(default)]
-    waits_for_streams: bool,
-    #[serde(default)]
-    raised: bool,
-    #[serde(default)]
-    is_on_host: bool,
-}
-
-#[derive(Serialize)]
-#[serde(rename = "Wire")]
-struct WireRef<'a> {
-    kind: &'a Name,
-    resource: &'a Resource,
-    #[serde(skip_serializing_if = "Labels::is_empty")]
-    labels: &'a Labels,
-    #[serde(flatten)]
-    saved: &'a Saved,
-    /// For readers that cannot compute the id. It is ignored when the key is read.
-    id: String,
-}
-
-impl Serialize for IssueKey {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource, labels, saved, .. } = &*self.inner;
-        WireRef { kind, resource, labels, saved, id: self.id() }.serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for IssueKey {
-    // An optimised build shares a generic function between crates only if it is never inlined.
-    #[inline(never)]
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let wire = Wire::deserialize(deserializer)?;
-        let mut key = Self::new(wire.kind, wire.resource).with_labels(wire.labels);
-        *key.saved_mut() = Saved {
-            annotations: wire.annotations,
-            extra_labels: wire.extra_labels,
-            source_labels: wire.source_labels,
-            node_address: wire.node_address,
-            incident: wire.incident,
-            group: wire.group.map(Arc::new),
-            addressee: wire.addressee.map(Arc::new),
-            acknowledgement: wire.acknowledgement.map(Arc::new),
-            stability: wire.stability,
-            notes: wire.notes,
-            reason: wire.reason,
-            within_limit: wire.within_limit,
-            catching_up: wire.catching_up,
-            circumstances: wire.circumstances,
-            before_remark: wire.before_remark.map(Arc::new),
-            times: ProblemTimes { began_at: wire.began_at, last_seen_at: wire.last_seen_at },
-            problem: wire.problem.map(Arc::new),
-            moved: wire.moved,
-            waits_for_streams: wire.waits_for_streams,
-            raised: wire.raised,
-            is_on_host: wire.is_on_host,
-        };
-        Ok(key)
     }
 }

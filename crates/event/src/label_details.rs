@@ -36,7 +36,7 @@ fn source_labels(issue: &IssueEvent) -> Labels {
         return if origins.any(|origin| &**origin == "tidegate") { group.labels.clone() } else { Labels::new() };
     }
     let view = issue.label_view();
-    let labels = issue.key.saved().source_labels.iter();
+    let labels = issue.key.stated().source_labels.iter();
     labels.filter_map(|(name, _)| Some((name.clone(), view.value(name)?.clone()))).collect()
 }
 

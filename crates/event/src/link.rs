@@ -49,13 +49,13 @@ impl IssueEvent {
     /// it is not part of the JSON form.
     pub fn with_external_url(mut self, external_url: &str) -> Self {
         let page = format!("{}/issues/{}", external_url.trim_end_matches('/'), self.episode);
-        self.key.transient_mut().url = Link::new(DETAILS, &page).map(|link| link.url.into());
+        self.facts.presentation_mut().url = Link::new(DETAILS, &page).map(|link| link.url.into());
         self
     }
 
     /// Returns the address of the page of this episode, if the router has an external URL.
     pub fn url(&self) -> Option<&str> {
-        self.key.transient().url.as_deref()
+        self.facts.presentation().url.as_deref()
     }
 
     /// Returns the links to the [page](Self::url), to the [guide](Self::guide_url), and to the annotations `runbook_url` and `generatorURL`.

@@ -21,19 +21,14 @@ pub enum Onset {
 impl Onset {
     /// Returns the onset of an issue. By default, that is when it [began](IssueEvent::began_at).
     pub fn of(issue: &IssueEvent) -> Self {
-        Self::attached(full(issue)).unwrap_or_else(|| Self::At(issue.began_at()))
-    }
-
-    /// Returns the onset of an issue, unless it is the default.
-    pub fn attached(issue: &IssueEvent) -> Option<Self> {
-        issue.key.transient().onset
+        full(issue).facts.memo().onset.unwrap_or_else(|| Self::At(issue.began_at()))
     }
 
     /// Attaches it to an event.
     pub fn attach(self, issue: &mut IssueEvent) {
         let onset = (self != Self::At(issue.began_at())).then_some(self);
-        if Self::attached(issue) != onset {
-            issue.key.transient_mut().onset = onset;
+        if issue.facts.memo().onset != onset {
+            issue.facts.memo_mut().onset = onset;
         }
     }
 

@@ -51,7 +51,7 @@ impl IssueKey {
     /// These are the [view as labels](Self::label_view). An issue from `Handle::raise` also gets the labels of an own issue that
     /// its key lacks, such as `severity` and `cluster`.
     pub fn routing_labels(&self, severity: Option<Severity>) -> Labels {
-        if !self.saved().raised {
+        if !self.stated().raised {
             return self.label_view(severity);
         }
         let own = own_labels(self.kind(), self.resource(), severity, self.further_labels());
@@ -62,7 +62,7 @@ impl IssueKey {
     fn further_labels(&self) -> impl Iterator<Item = (&str, Name)> {
         let of_part = self.resource().part.as_deref().and_then(|part| Some(Kind::of(self)?.part.labels(part)));
         let of_part = of_part.into_iter().flatten().map(|(name, value)| (name, Name::from(value)));
-        pairs(&self.saved().source_labels).chain(of_part).chain(pairs(self.extra_labels()))
+        pairs(&self.stated().source_labels).chain(of_part).chain(pairs(self.extra_labels()))
     }
 }
 

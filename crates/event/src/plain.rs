@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::attachments::Saved;
+use crate::facts::{Composed, Published};
+use crate::stated::{Alias, Stated};
 use crate::{
-    Acknowledgement, Event, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification, Resource,
-    text,
+    Acknowledgement, Event, Facts, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification,
+    Resource, text,
 };
 
 /// The longest name or value, and the longest line, in characters.
@@ -20,13 +21,13 @@ const MEMBERS: usize = 5;
 impl IssueEvent {
     /// Returns whether this is the minimal text of an alert that the service has rejected. A sink then omits its templates.
     pub fn is_plain(&self) -> bool {
-        self.key.transient().full.is_some()
+        self.facts.presentation().full.is_some()
     }
 }
 
 /// Returns the event that a [plain](IssueEvent::is_plain) one stands for, or else `issue`.
 pub fn full(issue: &IssueEvent) -> &IssueEvent {
-    issue.key.transient().full.as_deref().unwrap_or(issue)
+    issue.facts.presentation().full.as_deref().unwrap_or(issue)
 }
 
 /// Returns the plain form of an issue or a notification. An issue keeps its ID.
@@ -59,6 +60,7 @@ fn plain_issue(full: &IssueEvent, keeps_alerts: bool) -> IssueEvent {
         remedy: format!("For the details, run: `tidegate explain {}`", full.key.id()).into(),
         evidence: Vec::new(),
         key,
+        facts: plain_facts(full),
         ..full.clone()
     }
 }
@@ -68,46 +70,36 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
     let [cluster, node, part] = [cluster, node, part].map(|name| name.as_deref().map(word));
     let mut key = IssueKey::new(word(full.key.kind()), Resource { cluster, node, part });
     key = key.with_labels(plain_labels(full.key.labels()));
-    let saved = full.key.saved();
-    *key.saved_mut() = Saved {
-        annotations: Labels::new(),
-        extra_labels: Labels::new(),
-        source_labels: Labels::new(),
-        node_address: None,
-        incident: None,
-        group: saved.group.as_deref().map(plain_group).map(Arc::new),
-        addressee: None,
-        circumstances: saved.circumstances,
-        before_remark: None,
-        acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
-        stability: saved.stability,
-        notes: None,
-        reason: None,
-        within_limit: saved.within_limit,
-        catching_up: saved.catching_up,
-        times: saved.times,
-        problem: None,
-        moved: saved.moved,
-        waits_for_streams: saved.waits_for_streams,
-        raised: saved.raised,
-        is_on_host: saved.is_on_host,
-    };
-    key.transient_mut().agent = full.key.transient().agent;
-    key.transient_mut().notice = full.notice();
-    key.transient_mut().full = Some(Arc::new(full.clone()));
+    // It lists the values that stay, so that a new text is left out.
+    let Stated { ref group, within_limit, catching_up, times, waits_for_streams, raised, .. } = *full.key.stated();
+    let group = group.as_deref().map(plain_group).map(Arc::new);
+    *key.stated_mut() =
+        Stated { group, within_limit, catching_up, times, waits_for_streams, raised, ..Stated::default() };
+    *key.alias_mut() = Alias { full: Some(full.key.clone()), agent: full.key.alias().agent };
     key
+}
+
+fn plain_facts(full: &IssueEvent) -> Facts {
+    let mut facts = Facts::new(Published {
+        composed: Composed { notes: None, ..*full.facts.composed() },
+        acknowledgement: full.acknowledgement().map(plain_acknowledgement).map(Arc::new),
+        moved: full.is_moved(),
+        ..Published::default()
+    });
+    let presentation = facts.presentation_mut();
+    (presentation.notice, presentation.full) = (full.notice(), Some(Arc::new(full.clone())));
+    facts
 }
 
 fn plain_acknowledgement(given: &Acknowledgement) -> Acknowledgement {
     Acknowledgement { author: ascii(&given.author, WORD), note: String::new(), ..given.clone() }
 }
 
-/// Returns the key of `full` without any annotations, and with the other attachments of `plain`.
+/// Returns the key of `full` without any annotations, and with the other values of `plain`.
 fn without_annotations(full: &IssueEvent, plain: &IssueKey) -> IssueKey {
     let mut key = full.key.clone();
-    let Saved { extra_labels, source_labels, .. } = full.key.saved().clone();
-    *key.saved_mut() = Saved { extra_labels, source_labels, ..plain.saved().clone() };
-    *key.transient_mut() = plain.transient().clone();
+    let Stated { extra_labels, source_labels, .. } = full.key.stated().clone();
+    *key.stated_mut() = Stated { extra_labels, source_labels, ..plain.stated().clone() };
     let Some(group) = full.key.group() else { return key };
     let exact = |alert: &GroupedAlert| GroupedAlert { labels: alert.labels.clone(), ..plain_alert(alert) };
     key.with_group(GroupContent::new(group.labels.clone(), group.firing, group.alerts.iter().map(exact).collect()))
@@ -174,7 +166,7 @@ mod tests {
             IssueEvent::new(key.with_annotations(labels), EpisodeId::new(at, [0; 10]), Severity::Critical, &odd, at);
         issue.cause.clone_from(&odd);
         let content = GroupContent::new(Labels::new(), 1, vec![GroupedAlert::from(&issue); 100]);
-        issue.key.saved_mut().acknowledgement = Some(Arc::new(Acknowledgement::new(&*odd, at)));
+        issue = issue.with_acknowledgement(Some(Acknowledgement::new(&*odd, at)));
         let group = IssueEvent { key: issue.key.clone().with_group(content), ..issue.clone() };
 
         for (full, start) in [(issue, "Disk? at node gr??e ?b???"), (group, "1 firing: Disk?")] {

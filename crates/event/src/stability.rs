@@ -26,15 +26,15 @@ pub enum Stability {
 impl IssueEvent {
     /// Sets the stability. The ledger does this; tests of sinks may need it.
     pub fn with_stability(mut self, stability: Stability) -> Self {
-        if self.key.saved().stability != stability {
-            self.key.saved_mut().stability = stability;
+        if self.facts.composed().stability != stability {
+            self.facts.published_mut().composed.stability = stability;
         }
         self
     }
 
     /// Returns whether the last measurement of an open issue showed no problem. Such an event must not page.
     pub fn waits_to_close(&self) -> bool {
-        self.stability() == Stability::Recovering || (self.key.saved().within_limit && !self.is_closed())
+        self.stability() == Stability::Recovering || (self.key.stated().within_limit && !self.is_closed())
     }
 
     /// Returns whether an issue [waits to close](Self::waits_to_close) and is still measured, so a message can show its recovery.
@@ -44,7 +44,7 @@ impl IssueEvent {
 
     /// Returns the line that follows a status such as `Resolved`. For a closed issue, that is the summary at its worst.
     pub fn title(&self) -> &str {
-        match &self.key.saved().problem {
+        match self.facts.problem() {
             Some(problem) if self.is_closed() && !problem.summary.is_empty() => &problem.summary,
             _ if self.is_recovered() => self.summary.strip_prefix(RECOVERED).unwrap_or(&self.summary),
             _ => &self.summary,
@@ -53,6 +53,6 @@ impl IssueEvent {
 
     /// Returns whether the problem comes and goes.
     pub fn stability(&self) -> Stability {
-        if self.is_closed() { Stability::Steady } else { self.key.saved().stability }
+        if self.is_closed() { Stability::Steady } else { self.facts.composed().stability }
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_event::{
-    EpisodeId, Event, EventKind, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord, Name, Notification, Resource,
-    Sample, Severity,
+    EpisodeId, Event, EventKind, Facts, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord, Name, Notification,
+    Resource, Sample, Severity,
 };
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Receipt, SinkErrorKind};
 
@@ -159,6 +159,7 @@ fn messages(integration: &Name, kind: EventKind, severity: Severity) -> Vec<(&'s
                 stale: false,
                 opened_at: at,
                 at,
+                facts: Facts::default(),
             }
             .truncated();
             let closed = IssueEvent { sequence: 2, state: IssueState::Closed, ..open.clone() };

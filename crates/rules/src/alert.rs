@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::{IssueDetails, Ledger};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Labels, Name, Resource, Severity};
+use tidegate_event::{EpisodeId, Facts, IssueEvent, IssueKey, IssueState, Labels, Name, Resource, Severity};
 use tidegate_template::{TemplateError, Templates};
 
 use crate::RuleError;
@@ -125,6 +125,7 @@ impl RuleAlert {
             stale: false,
             opened_at,
             at: opened_at,
+            facts: Facts::default(),
         });
         let IssueEvent { summary, cause, remedy, evidence, .. } = issue;
         IssueDetails { severity, summary, cause, remedy, evidence }

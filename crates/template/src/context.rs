@@ -5,7 +5,7 @@ use minijinja::value::{Serde, Value, merge_maps};
 use serde::Serialize;
 use tidegate_event::internal::{Addressee, desaturate};
 use tidegate_event::{
-    EpisodeId, GroupContent, GroupedAlert, IssueEvent, IssueKey, IssueState, Labels, Origin, Reading, Resource,
+    EpisodeId, Facts, GroupContent, GroupedAlert, IssueEvent, IssueKey, IssueState, Labels, Origin, Reading, Resource,
     Severity,
 };
 
@@ -167,5 +167,6 @@ pub(crate) fn sample(severity: Severity, state: IssueState) -> IssueEvent {
         stale: false,
         opened_at: DateTime::UNIX_EPOCH,
         at: DateTime::UNIX_EPOCH,
+        facts: Facts::default(),
     }
 }

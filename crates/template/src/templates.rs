@@ -3,7 +3,7 @@ mod text;
 use std::collections::HashSet;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
-use tidegate_event::internal::{WorstState, saved, set_escalation, set_problem};
+use tidegate_event::internal::WorstState;
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
@@ -108,7 +108,7 @@ impl Templates {
         };
         let [summary, cause, remedy] = texts.map(|text| text?.inspect_err(log).ok());
         let mut rendered = issue.clone();
-        let mut problem = saved(&issue.key).problem.as_deref().cloned();
+        let mut problem = issue.facts.problem().cloned();
         // An empty line would be no alert.
         if let Some(summary) = summary.filter(|text| !text.trim().is_empty()) {
             rendered.summary = summary.replace(['\r', '\n'], " ");
@@ -118,11 +118,11 @@ impl Templates {
             rendered.cause = cause;
             problem = problem.map(|problem| WorstState { cause: String::new(), ..problem });
         }
-        set_problem(&mut rendered, problem);
+        rendered.facts.set_problem(problem);
         if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
             // The template decides which instructions the reader gets.
-            set_escalation(&mut rendered, None);
+            rendered.facts.set_escalation(None);
         }
         rendered
     }

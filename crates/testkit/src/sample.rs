@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_event::{
-    Acknowledgement, EpisodeId, Event, EventKind, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord, Notification,
-    Reading, Resource, Sample, Severity,
+    Acknowledgement, EpisodeId, Event, EventKind, Facts, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord,
+    Notification, Reading, Resource, Sample, Severity,
 };
 use tidegate_sink::{Delivery, DeliveryId};
 
@@ -184,6 +184,7 @@ impl Episode {
             stale: false,
             opened_at: at(),
             at: at() + TimeDelta::minutes(i64::from(sequence) - 1),
+            facts: Facts::default(),
         }
     }
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chrono::TimeDelta;
 use http::Request;
 use serde_json::{Map, Value, json};
-use tidegate_event::{EpisodeId, Guide, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
+use tidegate_event::{EpisodeId, Facts, Guide, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
 use tidegate_testkit::sample;
 
 /// How the requests of a sink are written to files.
@@ -66,6 +66,7 @@ pub fn disk(cause: &str) -> IssueEvent {
         stale: false,
         opened_at: sample::at(),
         at: sample::at(),
+        facts: Facts::default(),
     };
     issue.with_guide(Guide::page("https://tidegate.example.com/guide").expect("valid"))
 }

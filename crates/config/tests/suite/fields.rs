@@ -10,7 +10,8 @@ use serde::Deserialize;
 use tidegate_config::{Config, Registry};
 use tidegate_event::internal::Addressee;
 use tidegate_event::{
-    EpisodeId, Event, GroupContent, IssueEvent, IssueKey, IssueState, Labels, Notification, Origin, Resource, Severity,
+    EpisodeId, Event, Facts, GroupContent, IssueEvent, IssueKey, IssueState, Labels, Notification, Origin, Resource,
+    Severity,
 };
 use tidegate_sink::{Delivery, DeliveryId, FieldValues, Outcome, Probe, Profile, Registration, Sink, SinkError};
 
@@ -81,6 +82,7 @@ fn alert(severity: Severity, labels: &[(&'static str, &'static str)]) -> IssueEv
         stale: false,
         opened_at: DateTime::UNIX_EPOCH,
         at: DateTime::UNIX_EPOCH,
+        facts: Facts::default(),
     }
 }
 
@@ -233,8 +235,8 @@ fn channel_of_a_group_is_that_of_its_addressee_with_the_labels_of_the_group() {
     let member = alert(Severity::Error, &[("team", "DB"), ("site", "eu")]);
     let content = GroupContent::new(Labels::from_iter([("site", "eu")]), 2, Vec::new());
     let key = IssueKey::new(Origin::GROUP_KIND, Resource::new()).with_labels(Labels::from_iter([("site", "eu")]));
-    let key = Addressee::attach(Some(Arc::new(Addressee::new(&member))), key.with_group(content));
+    let facts = Facts::of_group(Some(Arc::new(Addressee::new(&member))), member.facts.circumstances());
     let keys = "channel = '{{ kind }}-{{ labels.team | lower }}-{{ group_labels.site }}'\nclass = '{{ kind }}{{ labels.team }}'";
-    let fields = fields(keys, IssueEvent { key, ..member });
+    let fields = fields(keys, IssueEvent { key: key.with_group(content), facts, ..member });
     assert_eq!([fields.text("channel"), fields.text("class")], [Some("Slow-db-eu"), Some(Origin::GROUP_KIND)]);
 }

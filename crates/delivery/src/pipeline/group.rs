@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{Addressee, Onset, ProblemTimes, map_times, saved, set_times, set_within_limit};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
+use tidegate_event::internal::{Addressee, Onset, ProblemTimes, map_times, set_times, set_within_limit};
+use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, time};
 
 use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};
 use super::ends::Ends;
@@ -77,7 +77,7 @@ impl Group {
 
     /// Continues an open group after a restart. Its members follow with the next run.
     pub(super) fn resume(last: IssueEvent) -> Self {
-        let addressee = saved(&last.key).addressee.clone();
+        let addressee = last.facts.addressee().cloned();
         Self { last: Some(last.clone()), addressee, ..Self::new(last.key, Timing::default()) }
     }
 
@@ -334,8 +334,9 @@ impl Group {
         let now = time::truncate(now + self.clock_offset);
         let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), self.form);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
-        let key = self.members.circumstances().apply(Addressee::attach(self.addressee.clone(), content.key));
-        let event = IssueEvent::new(key, episode, content.severity, content.summary, now);
+        let facts = Facts::of_group(self.addressee.clone(), self.members.circumstances());
+        let event =
+            IssueEvent { facts, ..IssueEvent::new(content.key, episode, content.severity, content.summary, now) };
         let mut event = event.with_acknowledgement(self.members.acknowledgement().cloned());
         event.cause = content.cause;
         event.remedy = content.remedy;

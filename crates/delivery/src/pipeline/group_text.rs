@@ -1,6 +1,6 @@
 //! The message about a group.
 
-use tidegate_event::internal::{is_permanent, saved, with_source_labels};
+use tidegate_event::internal::{is_permanent, stated, with_source_labels};
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 use tidegate_sink::{Keeps, Profile};
 
@@ -86,7 +86,7 @@ pub(super) fn fits(group: &IssueKey, member: &IssueEvent) -> bool {
 /// Returns the source labels among the labels that the firing members share.
 fn source_labels(members: &Members, shared: &Labels) -> Labels {
     let first = members.firing().next();
-    retain(shared, |name, _| first.is_some_and(|first| saved(&first.key).source_labels.value(name).is_some()))
+    retain(shared, |name, _| first.is_some_and(|first| stated(&first.key).source_labels.value(name).is_some()))
 }
 
 /// Converts a member that has closed.

@@ -9,7 +9,7 @@ use slab::Slab;
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::internal::{BeforeRemark, Circumstances};
-use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
+use tidegate_event::{Event, Facts, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
 use super::group_text::Form;
@@ -70,7 +70,8 @@ impl Groups {
         }
         for (id, group) in self.all.iter_mut().filter(|(_, group)| group.identity.is_none()) {
             // A member that has ended can return, so its key stands in for its event.
-            let stand_in = |key: &IssueKey| Some(IssueEvent { key: key.clone(), ..group.last.clone()? });
+            let stand_in =
+                |key: &IssueKey| Some(IssueEvent { key: key.clone(), facts: Facts::default(), ..group.last.clone()? });
             let members = group.listings.keys().filter_map(|key| ledger.find(key).cloned().or_else(|| stand_in(key)));
             let listed = group.listings.address();
             let mut identities = members.filter_map(|member| {

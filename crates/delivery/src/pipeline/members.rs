@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
-use tidegate_event::internal::{Circumstances, saved};
+use tidegate_event::internal::Circumstances;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Labels, Name, Severity};
 
 use super::as_issue;
@@ -102,7 +102,7 @@ impl Members {
         self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
         self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
         self.unattended += usize::from(needs_attention(issue) && !placement.is_deselected);
-        let circumstances = saved(&issue.key).circumstances;
+        let circumstances = issue.facts.circumstances();
         self.circumstances.extend((!circumstances.is_usual()).then(|| (issue.key.clone(), circumstances)));
         self.labels.add(&issue.label_view());
         self.annotations.add(issue.key.annotations());

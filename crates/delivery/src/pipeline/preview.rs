@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tidegate_event::internal::Addressee;
-use tidegate_event::{IssueEvent, IssueState};
+use tidegate_event::{Facts, IssueEvent, IssueState};
 
 use super::group_text::{self, Form};
 use super::members::Members;
@@ -30,8 +30,10 @@ impl Integration {
             }
         }
         let content = group_text::describe(&key, &members, &ended, Form::default());
+        let addressee = self.has_address_template().then(|| Arc::new(Addressee::new(first)));
         Ok(IssueEvent {
-            key: Addressee::attach(self.has_address_template().then(|| Arc::new(Addressee::new(first))), content.key),
+            key: content.key,
+            facts: Facts::of_group(addressee, members.circumstances()),
             state: if members.is_empty() { IssueState::Closed } else { IssueState::Open },
             severity: content.severity,
             summary: content.summary,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
 use tidegate_sink::Keeps;
 
@@ -300,7 +300,7 @@ impl<'a> Recipient<'a> {
         }
         let delay =
             is_held.then(|| HoldReason::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay)));
-        let has_recovered = saved(&issue.key).waits_for_streams && !self.has_alert(issue, path.identity.as_ref(), now);
+        let has_recovered = stated(&issue.key).waits_for_streams && !self.has_alert(issue, path.identity.as_ref(), now);
         path.hold = reason.and_then(HoldReason::of).or(delay).or(has_recovered.then_some(HoldReason::Recovered));
     }
 

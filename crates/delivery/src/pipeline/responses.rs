@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{advance_time, saved, with_saved};
+use tidegate_event::internal::advance_time;
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Labels, Severity, time};
 use tidegate_store::Space;
 
@@ -81,16 +81,14 @@ impl Responses {
     /// Returns an event as the tenant receives it. The operator's acknowledgement takes precedence.
     pub(super) fn view<'a>(&self, issue: &'a IssueEvent) -> Cow<'a, IssueEvent> {
         let Some(response) = self.0.get(&issue.episode) else { return Cow::Borrowed(issue) };
-        let mut attachments = saved(&issue.key).clone();
-        if attachments.acknowledgement.is_none() && issue.severity <= response.severity {
-            attachments.acknowledgement = response.acknowledgement.clone().map(Arc::new);
+        let mut view = IssueEvent { sequence: issue.sequence.saturating_add(response.events), ..issue.clone() };
+        if issue.acknowledgement().is_none() && issue.severity <= response.severity {
+            view = view.with_acknowledgement(response.acknowledgement.clone());
         }
-        if let Some(before) = attachments.before_remark.as_mut().map(Arc::make_mut) {
-            before.sequence = before.sequence.saturating_add(response.events);
+        if let Some(mut before) = issue.facts.before_remark().cloned() {
+            Arc::make_mut(&mut before).sequence = before.sequence.saturating_add(response.events);
+            view.facts.set_before_remark(Some(before));
         }
-        let (key, sequence) =
-            (with_saved(issue.key.clone(), attachments), issue.sequence.saturating_add(response.events));
-        let mut view = IssueEvent { key, sequence, ..issue.clone() };
         if issue.sequence == response.sequence {
             advance_time(&mut view, response.at);
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 use crate::Integration;
@@ -11,7 +11,7 @@ use crate::Integration;
 pub(super) type SharedIncident = (Option<Name>, Name);
 
 pub(super) fn shared_incident(issue: &IssueKey) -> Option<SharedIncident> {
-    saved(issue).incident.clone().map(|id| (issue.resource().cluster.clone(), id))
+    stated(issue).incident.clone().map(|id| (issue.resource().cluster.clone(), id))
 }
 
 /// Returns the other `open` streams that the alerts for `shown` stand for, each after the issue that lists it.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::saved;
 use tidegate_event::{Event, IssueEvent};
 use tidegate_sink::Keeps;
 
@@ -92,7 +91,7 @@ impl Thread for Single {
                     has_changed: progress.pending().is_some() && !is_remark_for_pager(issue, progress, outbox),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
-                    circumstances: saved(&issue.key).circumstances,
+                    circumstances: issue.facts.circumstances(),
                     needs_attention: needs_attention(issue) && !self.placement.is_deselected,
                 }
             }
@@ -122,7 +121,7 @@ impl Thread for Single {
 
 /// Returns whether the pending event would only add a remark to the alert in a pager.
 fn is_remark_for_pager(issue: &IssueEvent, progress: Progress<'_>, outbox: &Outbox) -> bool {
-    let Some(before) = &saved(&issue.key).before_remark else { return false };
+    let Some(before) = issue.facts.before_remark() else { return false };
     let has_the_rest = (before.sequence..issue.sequence).contains(&progress.accepted_sequence());
     outbox.profile().keeps() == Keeps::Alerts && has_the_rest && !progress.is_replay()
 }

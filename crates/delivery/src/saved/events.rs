@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::former_stability;
-use tidegate_event::internal::{Onset, Reported};
+use tidegate_event::internal::Memo;
 use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent, Origin, Stability};
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
@@ -29,22 +29,15 @@ struct IssueRecord<'a> {
     version: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     recap: Option<&'a Recap>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reported: Option<&'a Reported>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    onset: Option<Onset>,
+    #[serde(flatten)]
+    memo: Option<&'a Memo>,
     #[serde(flatten)]
     issue: &'a IssueEvent,
 }
 
-/// The fields of a record next to its event.
 #[derive(Deserialize)]
-struct IssueExtras {
+struct Version {
     version: Option<u64>,
-    #[serde(default)]
-    reported: Reported,
-    #[serde(default)]
-    onset: Option<Onset>,
 }
 
 /// The records of [`Space::Snapshot`].
@@ -119,18 +112,15 @@ fn log_unreadable(error: &StoreError) {
 fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     let unreadable = |error| StoreError::new(StoreErrorKind::Damaged, format!("the issue `{key}`")).with_source(error);
     let mut issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
+    // Most records have no memo, and the search costs much less than parsing the record again.
+    if str::from_utf8(value).is_ok_and(Memo::may_be_in) {
+        *issue.facts.memo_mut() = serde_json::from_slice(value).map_err(unreadable)?;
+    }
     let former = former_stability(&issue);
-    // Nearly all records mean the same in both versions, and are parsed only once.
-    let has_extras = |text: &str| text.contains(r#""reported":"#) || text.contains(r#""onset":"#);
-    if former == Stability::Steady && str::from_utf8(value).is_ok_and(|text| !has_extras(text)) {
-        return Ok(issue);
+    if former != Stability::Steady && serde_json::from_slice::<Version>(value).map_err(unreadable)?.version.is_none() {
+        issue = issue.with_stability(former);
     }
-    let IssueExtras { version, reported, onset } = serde_json::from_slice(value).map_err(unreadable)?;
-    reported.attach(&mut issue);
-    if let Some(onset) = onset {
-        onset.attach(&mut issue);
-    }
-    Ok(if version.is_none() { issue.with_stability(former) } else { issue })
+    Ok(issue)
 }
 
 /// Returns the last event of a record, or for a closed or recovered issue [its worst one](Recap::at_worst).
@@ -157,10 +147,9 @@ pub fn save_issue_with(issue: &IssueEvent, recap: Option<&Recap>) -> Change {
     let recap = recap.filter(|recap| !recap.follows_from(issue));
     // Most issues fit.
     let mut value = Vec::with_capacity(1024);
-    let reported = Reported::of(issue).filter(|_| !issue.is_closed());
-    let onset = if issue.is_closed() { None } else { Onset::attached(issue) };
+    let memo = (!issue.is_closed()).then(|| issue.facts.memo());
     // Plain data with string keys cannot fail to serialise.
-    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, reported, onset, issue });
+    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, memo, issue });
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)
 }
 
@@ -192,6 +181,7 @@ impl SourcePosition {
 
 #[cfg(test)]
 mod tests {
+    use tidegate_event::internal::Onset;
     use tidegate_event::{IssueKey, Labels};
     use tidegate_testkit::sample::{self, Episode};
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNUSABLE, TENANT_LABEL, saved};
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNUSABLE, TENANT_LABEL, stated};
 use tidegate_event::{Event, IssueKey, Labels, Name, Origin, Severity};
 
 use crate::{
@@ -83,7 +83,7 @@ impl Subscription {
         self.covers_cluster(issue.resource().cluster.as_ref())
             || match &self.tenant {
                 None => GENERAL_KINDS.contains(&&**issue.kind()) || is_of_integration(),
-                Some(tenant) => saved(issue).source_labels.value(TENANT_LABEL) == Some(tenant) && is_of_integration(),
+                Some(tenant) => stated(issue).source_labels.value(TENANT_LABEL) == Some(tenant) && is_of_integration(),
             }
     }
 

@@ -126,7 +126,7 @@ mod tests {
             let issue = open(own_pod, key.clone(), "`du /host/data` on the node to find");
             let expected = format!("`du {path}` on the node to find");
             assert_eq!([&*issue.summary, &*issue.cause, &*issue.remedy], [&*expected; 3], "{machine}");
-            assert_eq!((location(&issue.key).part, issue.key), (Some(path.into()), key));
+            assert_eq!((location(&issue).part, issue.key), (Some(path.into()), key));
         }
     }
 

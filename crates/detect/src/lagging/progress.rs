@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{IssueEvent, Name, Severity};
 
 use super::{Lag, LagNote, LagReading};
@@ -310,7 +310,7 @@ impl State for Progress {
     fn resume(&mut self, issue: &IssueEvent) {
         self.is_settling = issue.waits_to_close();
         self.resumed_severity = Some(issue.severity);
-        self.incident.clone_from(&saved(&issue.key).incident);
+        self.incident.clone_from(&stated(&issue.key).incident);
     }
 
     fn skip(&mut self, pause: i64) {

@@ -168,7 +168,7 @@ fn only_an_issue_that_opens_during_the_failure_of_a_store_shares_its_incident() 
         let mut detector = detector();
         play(&mut detector, 0..failure, |t| behind(7, t, false));
         let findings = play_with(&mut detector, failure..600, |t| behind(7, t, false), fail);
-        assert_eq!(tidegate_event::internal::saved(&findings[0].key).incident.is_some(), is_shared);
+        assert_eq!(tidegate_event::internal::stated(&findings[0].key).incident.is_some(), is_shared);
         assert_eq!(play_with(&mut detector, 600..700, |_| Lag::None, fail), [], "a recovery needs a checkpoint");
     }
 }
@@ -224,7 +224,7 @@ fn consumer_that_stays_dead_after_the_outage_of_its_store_opens_a_new_issue_once
 fn only_the_issue_of_a_consumer_that_catches_up_is_marked() {
     let lag = |t: i64| behind(t.clamp(400, 500), 900 + t, (405..560).contains(&t));
     let findings = play(&mut detector(), 0..900, lag);
-    let mut marks: Vec<_> = findings.iter().map(|one| tidegate_event::internal::saved(&one.key).catching_up).collect();
+    let mut marks: Vec<_> = findings.iter().map(|one| tidegate_event::internal::stated(&one.key).catching_up).collect();
     marks.dedup();
     assert_eq!(marks, [false, true, false]);
 }

@@ -4,7 +4,7 @@ use std::cell::LazyCell;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Kind, is_name_of, saved, with_node_address};
+use tidegate_event::internal::{Kind, is_name_of, stated, with_node_address};
 use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
 
 use super::{Entry, Ledger};
@@ -75,7 +75,7 @@ impl Ledger {
         let crashes = crashes.take_while(|(key, _)| **key.kind() == *NodeFatal::KIND && cluster.covers(key.resource()));
         let mut changed = Vec::new();
         for (key, entry) in crashes.filter(|(key, entry)| Kind::of(key).is_some() && entry.gone.is_none()) {
-            let known = &mut entry.report.saved.circumstances.has_leader;
+            let known = &mut entry.report.circumstances.has_leader;
             if round.views.at > entry.last.began_at() && *known != *has_leader {
                 *known = *has_leader;
                 changed.push(key.clone());
@@ -117,7 +117,7 @@ impl Ledger {
         if key.origin() != Origin::Own || details.evidence.iter().all(|reading| *reading.name != *LINES) {
             return key;
         }
-        let earlier = || saved(&self.find(&key)?.key).node_address.as_ref();
+        let earlier = || stated(&self.find(&key)?.key).node_address.as_ref();
         let address = self.polled_node(key.resource()).or_else(earlier).or_else(|| self.shared_host(&key)).cloned();
         with_node_address(key, address)
     }

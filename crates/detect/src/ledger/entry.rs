@@ -1,5 +1,5 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Circumstances, ProblemTimes, has_same_counts, has_same_wording, map_times, saved};
+use tidegate_event::internal::{Circumstances, ProblemTimes, has_same_counts, has_same_wording, map_times, stated};
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
 use crate::compose::{Phase, Report};
@@ -72,9 +72,9 @@ impl Entry {
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
         self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
         map_times(&mut self.last.key, |at| at + own_step);
-        self.report.saved.times = self.report.saved.times.map(|at| at + own_step);
+        self.report.stated.times = self.report.stated.times.map(|at| at + own_step);
         if let Some(pending) = &mut self.pending {
-            pending.saved.times = pending.saved.times.map(|at| at + own_step);
+            pending.stated.times = pending.stated.times.map(|at| at + own_step);
         }
         self.acknowledgement_offset += step;
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
@@ -84,14 +84,14 @@ impl Entry {
 
     /// Returns the times of the problem after a finding. The start never changes, and the first sign of an end counts.
     pub(super) fn times_after(&self, finding: &Finding) -> ProblemTimes {
-        let known = self.report.saved.times;
+        let known = self.report.stated.times;
         let at = time::truncate(finding.at);
-        let stated = saved(&finding.key).times.last_seen_at.map(|seen_at| seen_at.min(at));
+        let seen_at = stated(&finding.key).times.last_seen_at.map(|stated| stated.min(at));
         let last_seen_at = match finding.condition {
-            Condition::Met(_) if !saved(&finding.key).within_limit => stated,
+            Condition::Met(_) if !stated(&finding.key).within_limit => seen_at,
             // The close itself has that time.
-            Condition::Cleared { .. } if !self.is_unstable => known.last_seen_at.or(stated),
-            _ => known.last_seen_at.or(stated).or(Some(at)),
+            Condition::Cleared { .. } if !self.is_unstable => known.last_seen_at.or(seen_at),
+            _ => known.last_seen_at.or(seen_at).or(Some(at)),
         };
         ProblemTimes { last_seen_at, ..known }
     }
@@ -104,14 +104,14 @@ impl Entry {
 
     /// Returns whether a change must not wait for the update interval.
     pub(super) fn is_urgent(&self, content: &Content) -> bool {
-        self.has_urgent_news(content) || content.saved.circumstances != saved(&self.last.key).circumstances
+        self.has_urgent_news(content) || content.composed.circumstances != self.last.facts.circumstances()
     }
 
     /// Returns whether the last finding differs from the one `before` by a remark at most, which is not yet sent.
     pub(super) fn has_only_remarks_since(&self, before: &Report) -> bool {
         let (new, old) = (&self.report, before);
-        let is_comeback = new.saved.circumstances.comeback != old.saved.circumstances.comeback;
-        let has_pending_remark = self.pending.as_ref().is_some_and(|pending| pending.saved.before_remark.is_some());
+        let is_comeback = new.circumstances.comeback != old.circumstances.comeback;
+        let has_pending_remark = self.pending.as_ref().is_some_and(|pending| pending.before_remark.is_some());
         // Each further log line changes the evidence.
         old.phase == Phase::Present
             && new.details.evidence == old.details.evidence
@@ -120,26 +120,27 @@ impl Entry {
 
     /// Like [`is_urgent`](Self::is_urgent), but a remark does not count.
     pub(super) fn has_urgent_news(&self, content: &Content) -> bool {
-        let was_within_limit = saved(&self.last.key).within_limit;
-        let shows_recovery = content.saved.within_limit && !self.has_recovered;
-        let has_returned = was_within_limit && !content.saved.within_limit;
+        let was_within_limit = stated(&self.last.key).within_limit;
+        let shows_recovery = content.stated.within_limit && !self.has_recovered;
+        let has_returned = was_within_limit && !content.stated.within_limit;
         // Routes, mutes and duplicates depend on these.
-        let (new, last) = (&content.saved, saved(&self.last.key));
+        let (new, last) = (&content.stated, stated(&self.last.key));
         let has_other_labels = new.extra_labels != last.extra_labels
             || new.source_labels != last.source_labels
             || new.node_address != last.node_address
             || new.raised != last.raised
             || new.incident != last.incident;
         // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
-        let has_borrowed = content.remedy != self.last.remedy && new.notes != last.notes;
-        let lenders = if has_borrowed { new.circumstances.lenders } else { last.circumstances.lenders };
+        let (composed, sent) = (&content.composed, self.last.facts.composed());
+        let has_borrowed = content.remedy != self.last.remedy && composed.notes != sent.notes;
+        let lenders = if has_borrowed { composed.circumstances.lenders } else { sent.circumstances.lenders };
         content.severity != self.last.severity
             || content.stale != self.last.stale
             || shows_recovery
             || has_returned
             || new.catching_up != last.catching_up
             || has_other_labels
-            || Circumstances { lenders, ..new.circumstances }.has_news_since(last.circumstances)
+            || Circumstances { lenders, ..composed.circumstances }.has_news_since(sent.circumstances)
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }
 
@@ -190,7 +191,7 @@ impl Entry {
 
     /// Returns whether the delayed update describes another problem than the last event.
     fn is_reworded(&self) -> bool {
-        let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.saved.within_limit;
+        let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.stated.within_limit;
         let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
         // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
         let key = &self.last.key;

@@ -1,7 +1,7 @@
 //! The updates that follow from another issue or from the state of a cluster, and not from a new finding.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{BeforeRemark, Kind, saved};
+use tidegate_event::internal::{BeforeRemark, Kind};
 use tidegate_event::{IssueEvent, IssueKey};
 
 use super::Ledger;
@@ -24,9 +24,9 @@ impl Ledger {
         let keys = self.open_in_cluster(changed.resource()).map(|issue| &issue.key);
         for key in keys.filter(can_borrow).cloned().collect::<Vec<_>>() {
             let Some((content, entry)) = self.with_remarks(&key).zip(self.open.get_mut(&key)) else { continue };
-            let sent = saved(&entry.last.key);
-            let known = entry.pending.as_ref().map_or(sent, |pending| &pending.saved);
-            if content.saved.circumstances.lenders != known.circumstances.lenders {
+            let sent = entry.last.facts.composed();
+            let known = entry.pending.as_ref().map_or(sent, |pending| &pending.composed);
+            if content.composed.circumstances.lenders != known.circumstances.lenders {
                 entry.pending = (!content.equals(&entry.last)).then_some(content);
                 self.waiting.insert(key);
             }
@@ -38,10 +38,10 @@ impl Ledger {
         let entry = self.open.get(key)?;
         let mut content = self.compose(&entry.subject, entry.last.episode, &entry.report);
         let has_news = entry.must_repeat
-            || entry.pending.as_ref().is_some_and(|pending| pending.saved.before_remark.is_none())
+            || entry.pending.as_ref().is_some_and(|pending| pending.before_remark.is_none())
             || entry.has_urgent_news(&content);
         if !has_news && !content.equals(&entry.last) {
-            content.saved.before_remark = Some(BeforeRemark::after(&entry.last));
+            content.before_remark = Some(BeforeRemark::after(&entry.last));
         }
         Some(content)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Part, saved, set_problem, with_incident, with_saved};
+use tidegate_event::internal::{Part, stated, with_incident, with_stated};
 use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Severity, text};
 
 use super::SUBSCRIPTION;
@@ -126,7 +126,7 @@ impl Services {
             })
         };
         self.members
-            .insert(issue.key.resource().clone(), saved(&issue.key).incident.clone().map_or(Member::Alone, open));
+            .insert(issue.key.resource().clone(), stated(&issue.key).incident.clone().map_or(Member::Alone, open));
     }
 
     /// Adds a stream that was stopped before a restart. It belongs to the first incident after `since`, in milliseconds.
@@ -184,9 +184,9 @@ impl Services {
             "This stream has recovered, but the others have not.".clone_into(&mut details.cause);
             details.remedy = issue.remedy.clone();
             describe(&mut details, &others);
-            let mut waiting = saved(&key).clone();
+            let mut waiting = stated(&key).clone();
             waiting.waits_for_streams = true;
-            findings.push(Finding::new(with_saved(key, waiting), Condition::Met(details), now));
+            findings.push(Finding::new(with_stated(key, waiting), Condition::Met(details), now));
             self.kept.insert(own, (issue, cause));
         }
     }
@@ -281,9 +281,9 @@ fn describe(details: &mut IssueDetails, others: &[&Resource]) {
 
 /// Removes the other streams from the event of a recovered one, if any of them is still stalled.
 pub fn omit_stalled_streams(ended: &mut IssueEvent, ledger: &Ledger) {
-    let incident = &saved(&ended.key).incident;
+    let incident = &stated(&ended.key).incident;
     let is_stalled = |other: &IssueEvent| {
-        saved(&other.key).incident == *incident
+        stated(&other.key).incident == *incident
             && other.key.resource().cluster == ended.key.resource().cluster
             && !other.waits_to_close()
     };
@@ -292,10 +292,10 @@ pub fn omit_stalled_streams(ended: &mut IssueEvent, ledger: &Ledger) {
     }
     let cut = |text: &mut String, list| text.truncate(text.rfind(list).unwrap_or(text.len()));
     cut(&mut ended.summary, SUMMARY_LIST);
-    let mut worst = saved(&ended.key).problem.as_deref().cloned();
+    let mut worst = ended.facts.problem().cloned();
     if let Some(worst) = &mut worst {
         cut(&mut worst.summary, SUMMARY_LIST);
         cut(&mut worst.cause, CAUSE_LIST);
     }
-    set_problem(ended, worst);
+    ended.facts.set_problem(worst);
 }

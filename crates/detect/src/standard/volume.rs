@@ -199,7 +199,7 @@ mod tests {
         assert_eq!(verdicts(&opened), ["160 met"]);
         assert_eq!(details(&opened[0]).summary, "Volume /data on node a of cluster orders is not mounted");
         assert_eq!(cause(&opened[0]), "No filesystem is mounted at /data; the path belongs to the filesystem at /.");
-        assert_eq!(tidegate_event::internal::saved(&opened[0].key).times.began_at, Some(at(100)));
+        assert_eq!(tidegate_event::internal::stated(&opened[0].key).times.began_at, Some(at(100)));
 
         // After a restart, the issue is still open.
         let issue = open_issue("volume-missing", node("a").with_part("/data"), details(&opened[0]).clone());

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use chrono::{DateTime, TimeZone, Utc};
 use serde_json::{Value, json};
 use tidegate_event::{
-    EpisodeId, Event, EventKind, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification,
-    Reading, Resource, Sample, SampleKind, Severity,
+    EpisodeId, Event, EventKind, Facts, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord,
+    Notification, Reading, Resource, Sample, SampleKind, Severity,
 };
 
 const GOLDENS: [(&str, &str); 8] = [
@@ -46,6 +46,7 @@ fn issue() -> IssueEvent {
         stale: true,
         opened_at: at() - chrono::TimeDelta::minutes(5),
         at: at(),
+        facts: Facts::default(),
     }
 }
 

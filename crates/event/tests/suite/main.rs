@@ -1,5 +1,6 @@
 //! Tests of the public API.
 
+mod facts;
 mod golden;
 mod issue_key_ids;
 mod model;

@@ -2,8 +2,8 @@
 
 use chrono::{DateTime, TimeZone, Utc};
 use tidegate_event::{
-    ClusterViews, Cursor, EpisodeId, Event, EventError, EventErrorKind, Guide, IssueEvent, IssueKey, Labels, LogLevel,
-    LogRecord, Notification, Resource, Sample, Severity, Signal,
+    ClusterViews, Cursor, EpisodeId, Event, EventError, EventErrorKind, Facts, Guide, IssueEvent, IssueKey, Labels,
+    LogLevel, LogRecord, Notification, Resource, Sample, Severity, Signal,
 };
 
 fn resource(names: [&'static str; 3]) -> Resource {
@@ -25,6 +25,7 @@ fn issue(kind: &str, at: DateTime<Utc>) -> IssueEvent {
         stale: false,
         opened_at: at,
         at,
+        facts: Facts::default(),
     }
 }
 

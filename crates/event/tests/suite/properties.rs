@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Map, Number, Value};
 use tidegate_event::{
-    EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading,
-    Resource, Sample, SampleKind, Severity, time,
+    EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification,
+    Reading, Resource, Sample, SampleKind, Severity, time,
 };
 
 /// Any characters, many of them escaped in JSON.
@@ -94,6 +94,7 @@ fn issue() -> impl Strategy<Value = Event> {
                 stale,
                 opened_at,
                 at,
+                facts: Facts::default(),
             }
             .into()
         },

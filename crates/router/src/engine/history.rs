@@ -17,7 +17,7 @@ use tidegate_delivery::{
 };
 use tidegate_detect::internal::omit_stalled_streams;
 use tidegate_detect::{ClusterRound, Ledger};
-use tidegate_event::internal::{Trace, set_problem};
+use tidegate_event::internal::Trace;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Resource, Severity};
 use tidegate_store::Change;
 use tokio::time::Instant;
@@ -175,7 +175,7 @@ impl History {
     /// Adds the worst state of its episode to each event that reports a recovery.
     pub(super) fn add_problems(&self, events: &mut [IssueEvent], ledger: &Ledger) {
         for event in events.iter_mut().filter(|event| event.is_closed() || event.is_recovered()) {
-            set_problem(event, self.recaps.problem(event.episode));
+            event.facts.set_problem(self.recaps.problem(event.episode));
             omit_stalled_streams(event, ledger);
         }
     }

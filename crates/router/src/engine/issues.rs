@@ -32,9 +32,7 @@ use tidegate_detect::internal::{CoverageTracker, Deployment, Fallback, writer};
 use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{
-    Audience, NodeAgent, SUPPLY, Trace, as_raised, as_replaced, is_built_in_metric, is_replaced, saved, with_saved,
-};
+use tidegate_event::internal::{Audience, NodeAgent, SUPPLY, Trace, as_raised, is_built_in_metric, with_identity};
 use tidegate_event::{
     ClusterChange, ControlPlaneEvent, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource,
     Sample, Signal,
@@ -448,9 +446,8 @@ impl Issues {
     }
 
     fn own_key(&self, key: IssueKey) -> IssueKey {
-        let (attachments, is_replaced) = (saved(&key).clone(), is_replaced(&key));
-        let own = with_saved(self.shard.key(key, &self.ledger), attachments);
-        if is_replaced { as_replaced(own) } else { own }
+        let identity = self.shard.key(key.clone(), &self.ledger);
+        if identity == key { key } else { with_identity(&key, identity) }
     }
 
     /// Returns the change that saves the configured and the retired resources.

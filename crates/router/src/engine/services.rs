@@ -3,14 +3,14 @@
 //! A listed stream can open its issue minutes after the response, so this runs whenever such an issue changes.
 
 use tidegate_delivery::listed_streams;
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{IssueEvent, Name};
 
 use super::Engine;
 use super::issues::AcknowledgementChange;
 
 pub(super) fn is_stream(issue: &IssueEvent) -> bool {
-    saved(&issue.key).incident.is_some()
+    stated(&issue.key).incident.is_some()
 }
 
 impl Engine {

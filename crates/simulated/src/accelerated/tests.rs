@@ -4,8 +4,8 @@ use std::time::Duration;
 use tidegate_base::ManualClock;
 use tidegate_detect::{Condition, SeriesState, SeriesStatus};
 use tidegate_event::{
-    ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, LogRecord, Notification, Reading, Resource, Sample,
-    Severity,
+    ClusterViews, EpisodeId, Facts, IssueEvent, IssueKey, IssueState, LogRecord, Notification, Reading, Resource,
+    Sample, Severity,
 };
 
 use super::*;
@@ -103,6 +103,7 @@ fn converts_signals_to_simulated_time_and_findings_back() {
         stale: false,
         opened_at: at(-3_000),
         at: at(-1_500),
+        facts: Facts::default(),
     };
     let views = ClusterViews { resource: Resource::new(), at: at(2_000), expected: None, nodes: Vec::new() };
     let log = LogRecord::new(Resource::new(), "line", at(2_100));

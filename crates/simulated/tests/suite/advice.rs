@@ -3,7 +3,6 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_detect::{ClusterConsensus, ClusterRounds, Detector, Ledger, LogTruncation, NodeFatal, StorageErrors};
-use tidegate_event::internal::saved;
 use tidegate_event::{
     ClusterViews, Detail, Fields, IssueEvent, LogLevel, LogRecord, Member, MemberRole, NodeView, Resource, Signal,
     View, ViewError, ViewErrorKind,
@@ -150,7 +149,7 @@ fn alerts_agree_after_random_faults() {
             site.run(i64::try_from(random.below(50)).expect("small") + 5);
         }
         assert_eq!(contradictions(&site.events), [].into(), "seed {seed}");
-        borrowed += site.events.iter().filter(|event| saved(&event.key).circumstances.lenders > 0).count();
+        borrowed += site.events.iter().filter(|event| event.facts.circumstances().lenders > 0).count();
     }
     assert!(borrowed > 200, "{borrowed}");
 }
@@ -179,7 +178,7 @@ fn a_late_truncation_reaches_the_pager_of_the_node_at_once() {
     site.run(1);
     let down = site.alert("cluster-consensus");
     assert!(down.remedy.starts_with("Disable the automatic restart of node a:2113, and copy"), "{}", down.remedy);
-    assert!(saved(&down.key).before_remark.is_none());
+    assert!(down.facts.before_remark().is_none());
 }
 
 #[test]
@@ -203,7 +202,7 @@ fn a_node_is_back_after_30_s_as_a_member() {
         site.run(5);
         let back = site.alert(kind);
         assert!(site.is_back(kind) && back.remedy.starts_with(left) && !back.waits_to_close(), "{back:?}");
-        assert!(saved(&back.key).before_remark.is_some(), "a pager needs no edit");
+        assert!(back.facts.before_remark().is_some(), "a pager needs no edit");
 
         site.restart_agent();
         site.processes[0] = None;

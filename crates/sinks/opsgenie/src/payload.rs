@@ -56,7 +56,7 @@ pub(crate) fn message(issue: &IssueEvent) -> String {
 
 /// Returns the current state of an open issue.
 pub(crate) fn description(issue: &IssueEvent) -> String {
-    let resource = location(&issue.key);
+    let resource = location(issue);
     let resource = if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) + "\n" };
     let command = issue.guide_command().map(|command| format!("Guide: run `{command}`"));
     let links = issue.links().into_iter().map(|link| format!("{}: {}", link.title, link.url));

@@ -117,7 +117,7 @@ fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {
 }
 
 fn details(issue: &IssueEvent) -> Map<String, Value> {
-    let resource = tidegate_event::internal::location(&issue.key);
+    let resource = tidegate_event::internal::location(issue);
     let mut details = present([
         ("acknowledgement", issue.acknowledgement().map(|given| line(&given.to_string(), SUMMARY)).unwrap_or_default()),
         ("cause", cut(&issue.cause, LONG)),

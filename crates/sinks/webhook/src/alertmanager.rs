@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{BASE_LABELS, Kind, TITLE, saved};
+use tidegate_event::internal::{BASE_LABELS, Kind, TITLE, stated};
 use tidegate_event::{Acknowledgement, GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
 use tidegate_sink::{Delivery, Receipt};
 
@@ -189,7 +189,7 @@ fn own_fingerprint(alert: &GroupedAlert, issue: &IssueEvent) -> String {
         && alert.annotations.value(TITLE).is_none()
         && alert.labels.value("notification").is_none();
     let is_of_source =
-        |name| saved(&issue.key).source_labels.value(name).is_some() && issue.key.extra_labels().value(name).is_none();
+        |name| stated(&issue.key).source_labels.value(name).is_some() && issue.key.extra_labels().value(name).is_none();
     let is_stable = |name| name != "severity" && (BASE_LABELS.contains(&name) || !(is_built_in || is_of_source(name)));
     let labels = alert.labels.iter().filter(|(name, _)| is_stable(&***name));
     labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()

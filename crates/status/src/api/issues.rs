@@ -196,8 +196,8 @@ impl IssueHistory {
 impl Worst {
     fn new(mut worst: tidegate_router::Worst, issue: &IssueEvent) -> Self {
         // The texts of the close leave out the streams that are still stalled.
-        let saved = tidegate_event::internal::saved(&issue.key);
-        if let Some(problem) = saved.problem.as_ref().filter(|_| saved.incident.is_some()) {
+        let is_stream = tidegate_event::internal::stated(&issue.key).incident.is_some();
+        if is_stream && let Some(problem) = issue.facts.problem() {
             worst.summary.clone_from(&problem.summary);
             worst.cause.clone_from(&problem.cause);
         }

@@ -4,8 +4,8 @@ use chrono::DateTime;
 use futures::future::join_all;
 use futures::poll;
 use tidegate_event::{
-    EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading,
-    Resource, Sample, Severity,
+    EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification,
+    Reading, Resource, Sample, Severity,
 };
 
 use super::events::{append, end, events, mark, mark_of, number, read_all};
@@ -83,6 +83,7 @@ fn events_of_all_kinds() -> Vec<Arc<Event>> {
         stale: true,
         opened_at: DateTime::UNIX_EPOCH,
         at,
+        facts: Facts::default(),
     };
     let notification = Notification::new("n/1", "instances-provision-failed", "", at)
         .with_revision(3)

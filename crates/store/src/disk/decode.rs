@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    EpisodeId, Event, Fields, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Name,
+    EpisodeId, Event, Facts, Fields, IssueEvent, IssueKey, IssueState, Labels, LogFlag, LogLevel, LogRecord, Name,
     Notification, Reading, Resource, Sample, SampleKind, Severity,
 };
 use uuid::Uuid;
@@ -104,6 +104,7 @@ impl Reader<'_, '_> {
                 stale: is_stale,
                 opened_at,
                 at,
+                facts: Facts::default(),
             }
             .into(),
         )

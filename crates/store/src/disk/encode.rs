@@ -2,10 +2,10 @@
 //! See `docs/internals/formats.md`.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{EncodedLabels, Saved, saved};
+use tidegate_event::internal::{EncodedLabels, Stated, stated};
 use tidegate_event::{
-    Event, IssueEvent, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample,
-    SampleKind, Severity,
+    Event, Facts, IssueEvent, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource,
+    Sample, SampleKind, Severity,
 };
 
 use super::bytes::{put_text, put_varint};
@@ -19,7 +19,7 @@ pub(super) const METRIC: u8 = 4;
 
 /// Returns whether an issue has parts that only the JSON form holds.
 fn needs_json(issue: &IssueEvent) -> bool {
-    !issue.key.labels().is_empty() || *saved(&issue.key) != Saved::default()
+    !issue.key.labels().is_empty() || *stated(&issue.key) != Stated::default() || issue.facts != Facts::default()
 }
 
 pub(super) fn encode<'a>(event: &'a Event, bytes: &mut Vec<u8>, labels: &mut EncodedLabels<'a>) {
@@ -41,8 +41,21 @@ pub(super) fn encode<'a>(event: &'a Event, bytes: &mut Vec<u8>, labels: &mut Enc
 // These functions name every field, so that a new field does not compile until it is stored.
 
 fn put_issue(bytes: &mut Vec<u8>, issue: &IssueEvent) {
-    let IssueEvent { key, episode, sequence, state, severity, summary, cause, remedy, evidence, stale, opened_at, at } =
-        issue;
+    let IssueEvent {
+        key,
+        episode,
+        sequence,
+        state,
+        severity,
+        summary,
+        cause,
+        remedy,
+        evidence,
+        stale,
+        opened_at,
+        at,
+        facts: _,
+    } = issue;
     bytes.push(ISSUE);
     put_text(bytes, key.kind());
     put_resource(bytes, key.resource());

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{Circumstances, saved, with_agent, with_saved};
+use tidegate_event::internal::{Circumstances, stated, with_agent, with_identity};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
@@ -144,7 +144,7 @@ impl Delivered {
 
     /// Returns the key under which the destination has an issue.
     pub(crate) fn alert_key(&self, issue: &IssueKey) -> IssueKey {
-        let first = self.first_key().map(|first| with_saved(first.clone(), saved(issue).clone()));
+        let first = self.first_key().map(|first| with_identity(issue, first.clone()));
         with_agent(first.unwrap_or_else(|| issue.clone()), self.agent)
     }
 
@@ -155,7 +155,7 @@ impl Delivered {
 
     /// Lets the episode of `next` continue the alert after the event `last`.
     pub(super) fn continue_with(&mut self, last: &IssueEvent, next: &IssueEvent) {
-        let began_at = saved(&last.key).times.began_at;
+        let began_at = stated(&last.key).times.began_at;
         let first = || {
             Box::new(Continued { episode: last.episode, opened_at: last.opened_at, began_at, sequence: 0, key: None })
         };
@@ -209,7 +209,7 @@ impl Received {
             acknowledgement,
             mute: None,
             is_recovered: issue.is_recovered(),
-            circumstances: saved(&issue.key).circumstances,
+            circumstances: issue.facts.circumstances(),
         }
     }
 }

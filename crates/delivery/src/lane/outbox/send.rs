@@ -209,11 +209,9 @@ fn with_alert_identity(entry: &Entry, delivery: &Delivery) -> Delivery {
         return delivery.clone();
     };
     let mut issue = IssueEvent::clone(issue);
-    let notice = issue.notice();
     issue.key = delivered.alert_key(&issue.key);
     if let Some(first) = delivered.first_key() {
         issue.cause = format!("{} This alert began with {}.", issue.cause, first.resource());
-        issue = notice.into_iter().fold(issue, IssueEvent::with_notice);
     }
     if let Some(first) = &delivered.continues {
         issue.episode = first.episode;

@@ -151,11 +151,7 @@ impl Outbox {
         delivered.is_seen = true;
         delivered.is_in_doubt = false;
         delivered.is_recovered = ended.waiting.issue().is_some_and(IssueEvent::is_recovered);
-        delivered.circumstances = ended
-            .waiting
-            .issue()
-            .map(|issue| tidegate_event::internal::saved(&issue.key).circumstances)
-            .unwrap_or_default();
+        delivered.circumstances = ended.waiting.issue().map(|issue| issue.facts.circumstances()).unwrap_or_default();
         delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
         delivered.accepted_order = stamp.order;
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);

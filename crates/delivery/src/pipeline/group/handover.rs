@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::internal::to_moved;
-use tidegate_event::{IssueEvent, IssueKey};
+use tidegate_event::{Facts, IssueEvent, IssueKey};
 use tidegate_store::Change;
 
 use super::Group;
@@ -75,7 +75,12 @@ impl Group {
         let ended = self.ends.alerts.iter().filter_map(|alert| {
             let key = alert_key(alert.labels.value("alertname")?.clone(), alert.labels.clone());
             let key = key.with_annotations(alert.annotations.clone());
-            integration.address_of(&IssueEvent { key, severity: alert.severity, ..last.clone() })
+            integration.address_of(&IssueEvent {
+                key,
+                severity: alert.severity,
+                facts: Facts::default(),
+                ..last.clone()
+            })
         });
         // An alert stays where its first message went, until a rise replaces it. If that place is unknown, all members move.
         let was_replaced = self.progress(outbox).is_some_and(|progress| progress.delivered().raised_at.is_some());

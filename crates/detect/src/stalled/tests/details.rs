@@ -1,7 +1,7 @@
 //! The rule on the details of a group: messages are unfinished, and none finishes.
 
 use tidegate_event::Labels;
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 
 use super::*;
 use crate::consumer_reading::GroupDetails;
@@ -256,7 +256,7 @@ fn stopped_projection_opens_after_missed_writes_and_closes_only_when_it_runs() {
     let opened = run_with(&mut detector, 80..130, |_| LIVE, stopped(true));
     assert_eq!(verdicts(&opened), ["1815 met"]);
     assert!(details(&opened[0]).summary.ends_with("gets no new events, because $by_category is not advancing"));
-    assert!(saved(&opened[0].key).incident.is_some());
+    assert!(stated(&opened[0].key).incident.is_some());
 
     let mut restarted = subscription_detector();
     let issue = open_issue("subscription-stalled", opened[0].key.resource().clone(), details(&opened[0]).clone());
@@ -382,7 +382,7 @@ fn stream_with_one_parked_message_shares_the_alert_only_if_it_had_failed_already
         let [first, second, third] = streams.map(|(stream, _)| {
             let is_own =
                 |finding: &&Finding| finding.key.resource().part.as_ref().is_some_and(|part| part.ends_with(stream));
-            saved(&findings.iter().find(is_own).expect("an issue").key).incident.clone().expect("an incident")
+            stated(&findings.iter().find(is_own).expect("an issue").key).incident.clone().expect("an incident")
         });
         assert_eq!((first == second, second == third), (is_shared, true));
     }

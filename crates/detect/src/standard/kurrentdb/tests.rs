@@ -178,7 +178,7 @@ fn parked_messages_open_after_ten_minutes_and_close_at_zero() {
         "Subscription billing on stream orders in cluster orders has 7 parked messages"
     );
     assert_eq!(cause(&opened[0]), "Parked messages: 7 (limit 0).");
-    assert_eq!(tidegate_event::internal::saved(&opened[0].key).times.began_at, Some(at(1_200)));
+    assert_eq!(tidegate_event::internal::stated(&opened[0].key).times.began_at, Some(at(1_200)));
     assert_eq!(details(&parked(100.0, 31)[0]).severity, Severity::Critical);
     assert_eq!(verdicts(&parked(1.0, 32)), ["1920 met"]);
     let closed = parked(0.0, 33);

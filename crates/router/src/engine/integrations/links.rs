@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::Integration;
 use tidegate_detect::internal::Invocation;
-use tidegate_event::internal::{Escalation, set_escalation};
+use tidegate_event::internal::Escalation;
 use tidegate_event::{Event, Guide, IssueEvent, Name};
 use tidegate_sink::Delivery;
 
@@ -44,7 +44,7 @@ impl Links {
             let mut issue = IssueEvent::clone(issue);
             if let Some(steps) = steps {
                 let command = command.map(|start| self.invocation.adapt_command(&format!("{start} {}", issue.episode)));
-                set_escalation(&mut issue, Some(Escalation { steps, command }));
+                issue.facts.set_escalation(Some(Escalation { steps, command }));
             }
             if let Some(guide) = guide {
                 issue = issue.with_guide(guide.clone());

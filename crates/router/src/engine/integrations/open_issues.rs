@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_delivery::Subscription;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::{TENANT_LABEL, saved};
+use tidegate_event::internal::{TENANT_LABEL, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 /// The open issues by cluster. An issue without a cluster is under the tenant of its integration.
@@ -22,7 +22,7 @@ impl OpenIssues {
 
     pub(super) fn update(&mut self, issue: &IssueEvent) {
         let key = &issue.key;
-        let Some(name) = key.resource().cluster.as_ref().or(saved(key).source_labels.value(TENANT_LABEL)) else {
+        let Some(name) = key.resource().cluster.as_ref().or(stated(key).source_labels.value(TENANT_LABEL)) else {
             return;
         };
         if !issue.is_closed() {

@@ -8,7 +8,7 @@ use std::iter::once;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{Integration, TenantPipeline, sooner};
-use tidegate_event::internal::{TENANT_LABEL, saved};
+use tidegate_event::internal::{TENANT_LABEL, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 use super::state::{IntegrationState, Wake};
@@ -258,7 +258,7 @@ impl Parties {
         }
         let names = issue.resource().cluster.as_ref().and_then(|cluster| self.by_cluster.get(cluster));
         let of_cluster = names.into_iter().flatten().filter_map(|name| self.tenant_of(name));
-        let of_integration = saved(issue).source_labels.value(TENANT_LABEL).map(|tenant| TenantPipeline::id(tenant));
+        let of_integration = stated(issue).source_labels.value(TENANT_LABEL).map(|tenant| TenantPipeline::id(tenant));
         of_cluster.chain(self.followers.get(issue).into_iter().flatten()).cloned().chain(of_integration).collect()
     }
 

@@ -3,7 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{BatchLane, dropped_events};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::internal::{TENANT_LABEL, as_catching_up, as_replaced, with_source_labels};
+use tidegate_event::internal::{TENANT_LABEL, as_catching_up, with_hints, with_source_labels};
 use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Name, Resource, Severity};
 
 use super::drops::{DropCount, Drops, SavedDrops};
@@ -129,7 +129,7 @@ pub(super) fn check(
                 && state.integration.subscription().kinds().contains(EventKind::Issue)
             {
                 findings.push((
-                    as_replaced(key.clone()),
+                    with_hints(key.clone(), |hints| hints.is_replaced = true),
                     cleared("has stopped delivering, so a new issue replaces this one"),
                 ));
             }

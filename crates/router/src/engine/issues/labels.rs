@@ -1,6 +1,6 @@
 //! Changes the labels that the configuration adds to issues.
 
-use tidegate_event::internal::saved;
+use tidegate_event::internal::stated;
 use tidegate_event::{IssueKey, Labels, Name, Resource};
 
 use super::Issues;
@@ -16,7 +16,7 @@ impl Issues {
     pub(in crate::engine) fn relabel(&mut self, is_takeover: bool) -> Effects {
         let labels = self.ledger.labels_mut().clone();
         let is_configured =
-            |key: &IssueKey| !is_takeover || !saved(&labels.apply(key.clone())).source_labels.is_empty();
+            |key: &IssueKey| !is_takeover || !stated(&labels.apply(key.clone())).source_labels.is_empty();
         Effects::of_events(self.ledger.relabel(is_configured, self.clock.now()))
     }
 

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use tidegate_event::internal::{ProblemTimes, saved};
+use tidegate_event::internal::{ProblemTimes, stated};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, Reading, Severity, text,
 };
@@ -155,7 +155,7 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         evidence: &issue.evidence[..issue.evidence.len().min(length)],
         stale: issue.stale,
         opened_at: Time(issue.opened_at),
-        times: saved(&issue.key).times,
+        times: stated(&issue.key).times,
         issue: issue.key.id(),
         episode: issue.episode,
         sequence: issue.sequence,

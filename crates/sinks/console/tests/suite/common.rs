@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Write};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures::executor::block_on;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
+use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Receipt, Sink};
 use tidegate_sink_console::{Console, Output, Screen};
 use tidegate_testkit::sample;
@@ -32,6 +32,7 @@ pub(crate) fn issue() -> IssueEvent {
         stale: false,
         opened_at: sample::at(),
         at: sample::at(),
+        facts: Facts::default(),
     }
 }
 

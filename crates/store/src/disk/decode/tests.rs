@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use tidegate_event::{GroupContent, Labels};
+use tidegate_event::{Facts, GroupContent, Labels};
 
 use super::*;
 use crate::disk::encode::encode;
@@ -44,6 +44,7 @@ fn issue() -> impl Strategy<Value = Event> {
                 stale,
                 opened_at: times.0,
                 at: times.1,
+                facts: Facts::default(),
             };
             issue.into()
         },
