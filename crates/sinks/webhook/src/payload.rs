@@ -1,5 +1,6 @@
 //! The bodies of requests.
 
+mod issue;
 mod log;
 
 use std::ops::Range;
@@ -8,10 +9,11 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use ring::digest;
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Event, IssueEvent, Notice, Notification, time};
+use tidegate_event::{Event, IssueEvent, Notification, time};
 use tidegate_sink::{Delivery, DeliveryId, Receipt};
 use uuid::Builder;
 
+use self::issue::Issue;
 use self::log::write_log;
 
 /// The end of a batch's body, after its items.
@@ -250,19 +252,6 @@ struct Body<D> {
 }
 
 #[derive(Serialize)]
-struct Issue<'a> {
-    id: String,
-    #[serde(flatten)]
-    event: &'a IssueEvent,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    url: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    guide_url: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    notice: Option<&'static str>,
-}
-
-#[derive(Serialize)]
 struct MetricItem<'a, T> {
     id: DeliveryId,
     #[serde(flatten)]
@@ -271,14 +260,12 @@ struct MetricItem<'a, T> {
 
 /// The first accepted event of an episode is `issue.opened`, even if it is a later one.
 fn issue_body<'a>(issue: &'a IssueEvent, delivery: &Delivery) -> Body<Issue<'a>> {
-    let notice = issue.notice().map(Notice::as_str);
-    let r#type = match (issue.is_closed(), is_update(delivery) || notice.is_some()) {
+    let r#type = match (issue.is_closed(), is_update(delivery) || issue.notice().is_some()) {
         (true, _) => "issue.closed",
         (false, false) => "issue.opened",
         (false, true) => "issue.updated",
     };
-    let data = Issue { id: issue.key.id(), event: issue, url: issue.url(), guide_url: issue.guide_url(), notice };
-    Body { r#type, timestamp: issue.at, data }
+    Body { r#type, timestamp: issue.at, data: Issue::new(issue) }
 }
 
 fn notification_body<'a>(notification: &'a Notification, delivery: &Delivery) -> Body<&'a Notification> {

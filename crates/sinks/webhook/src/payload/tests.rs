@@ -1,4 +1,5 @@
 use serde_json::Value;
+use tidegate_event::Notice;
 use tidegate_sink::Receipt;
 use tidegate_testkit::sample::{self, Episode};
 

@@ -122,3 +122,20 @@ async fn an_acknowledgement_is_an_update_with_its_author_and_the_page() {
     assert_eq!(body["data"]["key"]["acknowledgement"]["author"], "anna");
     assert_eq!(body["data"]["url"], format!("https://t.example/issues/{}", disk().episode));
 }
+
+#[tokio::test]
+async fn key_has_only_its_documented_fields() {
+    let mut issue = json!(disk());
+    let internal = json!({
+        "incident": "i1", "stability": "recovering", "notes": " A note.", "reason": "A reason", "catching_up": true,
+        "circumstances": { "is_outage": true }, "waits_for_streams": true, "raised": true, "is_on_host": true,
+    });
+    issue["key"].as_object_mut().expect("a key").extend(internal.as_object().cloned().expect("fields"));
+    let issue: IssueEvent = serde_json::from_str(&issue.to_string()).expect("an issue");
+    let transport = RecordedTransport::new([response(204, "")]);
+    sink_over(&transport).deliver(&[update(issue)]).await.expect("outcomes");
+    let body: serde_json::Value = serde_json::from_slice(transport.requests()[0].body()).expect("JSON");
+    let mut fields: Vec<&String> = body["data"]["key"].as_object().expect("a key").keys().collect();
+    fields.sort();
+    assert_eq!(fields, ["id", "kind", "resource", "within_limit"]);
+}
