@@ -1,3 +1,5 @@
+pub(crate) mod view;
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, OnceLock};

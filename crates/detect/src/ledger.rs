@@ -1,11 +1,10 @@
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{
-    self, Kind, Part, ProblemTimes, ResourceLabels, SteadyTimes, set_steady_times, set_times, stated, steady_times,
-};
+use tidegate_event::internal::{self, Kind, Part, ProblemTimes, ResourceLabels, set_times, stated};
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability,
     time,
@@ -13,9 +12,9 @@ use tidegate_event::{
 
 use crate::compose::{Composer, Phase, Report};
 use crate::ledger::closed::Closed;
-use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::ledger::onsets::Onsets;
+use crate::ledger::updates::Trigger;
 use crate::{Condition, Finding, IssueDetails};
 
 mod closed;
@@ -25,11 +24,11 @@ mod entry;
 mod onsets;
 #[cfg(test)]
 mod properties;
-mod remarks;
 mod retired;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timers;
+mod updates;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
@@ -190,7 +189,9 @@ impl Ledger {
             return;
         }
         self.open.remove(&event.key);
-        self.record(event.clone().truncated(), event.at);
+        let since_update =
+            TimeDelta::try_milliseconds(event.facts.memo().since_update.unwrap_or(0)).unwrap_or_default();
+        self.record(event.clone().truncated(), event.at.checked_sub_signed(since_update).unwrap_or(event.at));
     }
 
     /// Skips the sequence numbers of events that were lost from the journal.
@@ -253,7 +254,7 @@ impl Ledger {
                 changed.push(key.clone());
             }
         }
-        changed.iter().filter_map(|key| self.update(key, true, at)).collect()
+        changed.iter().filter_map(|key| self.update(key, Trigger::Urgent, at)).collect()
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.
@@ -294,7 +295,7 @@ impl Ledger {
                 let report = &mut self.open.get_mut(&key).filter(|entry| entry.gone.is_none())?.report;
                 report.stated.times = times;
                 report.enter(if stated(&key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
-                self.update(&key, false, at)
+                self.update(&key, Trigger::Ordinary, at)
             }
             Condition::Cleared { cause, evidence } => {
                 let is_replaced = internal::hints(&key).is_replaced;
@@ -303,7 +304,7 @@ impl Ledger {
                 if entry.is_unstable && !is_replaced {
                     entry.gone = Some((at, cause.clone()));
                     entry.report.enter(Phase::Gone(cause));
-                    return self.update(&key, true, at);
+                    return self.update(&key, Trigger::Urgent, at);
                 }
                 self.closed_at.extend((!is_replaced).then(|| (key.clone(), at)));
                 self.close(&key, &cause, at)
@@ -336,17 +337,17 @@ impl Ledger {
             details.severity = entry.steady_severity(details.severity, at);
         }
         let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
-        let is_remark = entry.has_only_remarks_since(&before);
-        let circumstances = &mut entry.report.circumstances;
+        if entry.report.remark != before.remark && entry.report.details == before.details {
+            // After a restart, the detector can have a later time than the last event. A remark must not become an update.
+            entry.report.stated.times = before.stated.times;
+        }
         // A gossip round sets this fact. After a pause of the problem, it is outdated.
-        circumstances.has_leader = if has_returned { None } else { before.circumstances.has_leader };
-        let is_same = before.details.remedy == entry.report.details.remedy;
-        if before.sent_remedy.is_some() && is_same && self.composer.cluster(key).is_none() {
-            *circumstances = before.circumstances.with_remarks_of(*circumstances);
-            entry.report.sent_remedy = before.sent_remedy;
+        entry.report.circumstances.has_leader = if has_returned { None } else { before.circumstances.has_leader };
+        if self.composer.cluster(key).is_none() {
+            entry.report.keep_sent_remedies(before);
         }
         entry.subject = key.clone();
-        if is_remark { self.add_remark(key, at) } else { self.update(key, has_returned, at) }
+        self.update(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at)
     }
 
     /// Returns the update of an open issue that waits for its time, as an event at `at`.
@@ -363,7 +364,10 @@ impl Ledger {
         self.composer.notes.expire(now);
         self.onsets.expire(now);
         let due = |entry: &Entry| {
-            (entry.pending.is_some() && entry.is_due(now, interval)) || entry.is_lower(now) || entry.is_gone(now)
+            (entry.pending.is_some() && entry.is_due(now, interval))
+                || entry.has_other_lenders
+                || entry.is_lower(now)
+                || entry.is_gone(now)
         };
         self.waiting.retain(|key| self.open.get(key).is_some_and(Entry::is_waiting));
         let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(due);
@@ -387,6 +391,10 @@ impl Ledger {
         let mut event = entry.last.clone().with_acknowledgement(acknowledgement);
         event.sequence = event.sequence.saturating_add(1);
         internal::advance_time(&mut event, at);
+        if let Some(text) = &mut event.facts.memo_mut().pager {
+            Arc::make_mut(text).remark_events = 0;
+        }
+        event.facts.memo_mut().since_update = Some((event.at - entry.emitted_at).num_milliseconds());
         entry.acknowledgement_offset = TimeDelta::zero();
         // A delayed update keeps its time.
         entry.last = event.clone();
@@ -394,10 +402,6 @@ impl Ledger {
             self.waiting.insert(key.clone());
         }
         Some(event)
-    }
-
-    fn compose(&self, key: &IssueKey, episode: EpisodeId, report: &Report) -> Content {
-        Content::new(report, self.composer.compose(key, episode, report, self.present_near(key)))
     }
 
     /// Returns whether `symptom` is explained by another open issue.
@@ -416,9 +420,9 @@ impl Ledger {
         }
         if entry.is_lower(now) {
             (entry.report.details.severity, _) = entry.lower?;
-            return self.update(key, true, now);
+            return self.update(key, Trigger::Urgent, now);
         }
-        self.emit_pending(key, now)
+        if entry.has_other_lenders { self.update(key, Trigger::Ordinary, now) } else { self.emit_pending(key, now) }
     }
 
     /// Closes an issue without a finding, for example because its detector was removed from the configuration.
@@ -472,69 +476,6 @@ impl Ledger {
     #[doc(hidden)]
     pub fn find_episode(&self, key: &IssueKey, episode: EpisodeId) -> Option<&IssueEvent> {
         self.find(key).filter(|open| open.episode == episode)
-    }
-
-    /// Composes an open issue from its report. Returns the update, or stores it for later.
-    fn update(&mut self, key: &IssueKey, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get(key)?;
-        self.offer(key, self.compose(&entry.subject, entry.last.episode, &entry.report), at_once, at)
-    }
-
-    /// Returns the update with this content, or stores it for later.
-    fn offer(&mut self, key: &IssueKey, content: Content, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let interval = self.update_interval;
-        let entry = self.open.get_mut(key)?;
-        let must_repeat = std::mem::take(&mut entry.must_repeat);
-        if content.equals(&entry.last) && !must_repeat {
-            entry.pending = None;
-            return None;
-        }
-        let at_once = at_once || must_repeat || entry.is_urgent(&content);
-        entry.pending = Some(content);
-        self.waiting.insert(key.clone());
-        if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
-    }
-
-    /// Returns the delayed update of an issue now, if there is one.
-    pub fn emit_pending(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get_mut(key)?;
-        let event = entry.pending.take()?.into_next(&entry.last, at);
-        let event = self.record(event, at);
-        self.update_borrowers(key);
-        Some(event)
-    }
-
-    /// Records `event` as the last of its episode.
-    fn record(&mut self, mut event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
-        if let Some(offset) = self.clock_offset {
-            let at = event.at - offset;
-            let received_at = self.open.get(&event.key).map_or(at, |entry| steady_times(&entry.last).received_at);
-            set_steady_times(&mut event, SteadyTimes { received_at, at });
-        }
-        if event.is_closed() {
-            // The escalation needs the acknowledged time. In an update, the corrected date would look like a new acknowledgement.
-            if let Some((entry, mut given)) = self.open.remove(&event.key).zip(event.acknowledgement().cloned()) {
-                given.at = time::truncate(given.at + entry.acknowledgement_offset);
-                event = event.with_acknowledgement(Some(given));
-            }
-            self.waiting.remove(&event.key);
-            self.closed.insert(event.episode);
-            self.onsets.record_close(&event.key, event.at);
-            return event;
-        }
-        let new = || Entry::new(event.clone(), emitted_at);
-        let entry = self.open.entry(event.key.clone()).or_insert_with(new);
-        if entry.last.severity != event.severity {
-            entry.lower = None;
-        }
-        entry.last = event.clone();
-        entry.has_recovered |= event.is_recovered();
-        entry.emitted_at = emitted_at;
-        entry.pending = None;
-        if entry.is_waiting() {
-            self.waiting.insert(event.key.clone());
-        }
-        event
     }
 }
 

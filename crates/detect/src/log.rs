@@ -120,7 +120,7 @@ impl State for LoggedIssue {
         self.reason.clone_from(&stated(&issue.key).reason);
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
-        self.returned = Return::restored(issue.facts.circumstances().comeback);
+        self.returned = Return::restored(issue.facts.memo().remark.clone());
     }
 
     fn skip(&mut self, pause: i64) {
@@ -146,7 +146,7 @@ impl LoggedIssue {
     fn count(&mut self, at: i64) -> Vec<Reading> {
         self.lines += 1.0;
         self.is_retried = false;
-        self.returned = Return::default();
+        self.returned.relapse();
         self.quiet_since = [Some(at), None];
         self.last = Some(at);
         vec![Reading::new(LINES, self.lines, "{line}")]
@@ -203,8 +203,8 @@ impl Resources<LoggedIssue> {
         if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
             finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
         }
-        if let Some(comeback) = self.get(resource).and_then(|node| node.state.returned.comeback) {
-            finding.key = with_hints(finding.key, |hints| hints.comeback = Some(comeback));
+        if let Some(remark) = self.get(resource).and_then(|node| node.state.returned.remark.clone()) {
+            finding.key = with_hints(finding.key, |hints| hints.remark = Some(remark));
         }
         match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
             Some(reason) => Finding { key: with_reason(finding.key, reason), ..finding },

@@ -6,9 +6,10 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::addressee::Addressee;
-use crate::circumstances::{BeforeRemark, Circumstances};
+use crate::circumstances::Circumstances;
 use crate::onset::Onset;
 use crate::problem::WorstState;
+use crate::remarks::{PagerText, Remark};
 use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
@@ -32,7 +33,6 @@ pub(crate) struct Published {
     /// From the ledger, and for a group from the pipeline.
     pub(crate) composed: Composed,
     pub(crate) acknowledgement: Option<Arc<Acknowledgement>>,
-    pub(crate) before_remark: Option<Arc<BeforeRemark>>,
     /// From the history.
     pub(crate) problem: Option<Arc<WorstState>>,
     /// From the pipeline.
@@ -54,7 +54,7 @@ pub struct Composed {
 }
 
 /// The facts that the ledger needs after a restart. They are in the record of an episode, and not in the JSON form of its event.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memo {
     /// `None` if no text differs, or if an earlier version has saved the event.
@@ -63,12 +63,34 @@ pub struct Memo {
     /// `None` if the problem is new since it began.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub onset: Option<Onset>,
+    /// The last remark of the detector.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remark: Option<Arc<Remark>>,
+    /// `None` if a pager reads the texts of the event, and they are new.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pager: Option<Arc<PagerText>>,
+    /// The milliseconds since the last update, in an event that does not count as one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since_update: Option<i64>,
 }
 
 impl Memo {
     /// Returns whether a JSON text has the name of any field.
     pub fn may_be_in(json: &str) -> bool {
-        [r#""reported":"#, r#""onset":"#].iter().any(|field| json.contains(field))
+        [r#""reported":"#, r#""onset":"#, r#""pager":"#, r#""since_update":"#].iter().any(|field| json.contains(field))
+    }
+
+    /// Returns the part that is needed after the close, for a delivery.
+    pub fn of_close(&self) -> Self {
+        Self { pager: self.pager.clone(), ..Self::default() }
+    }
+
+    /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.
+    pub fn or(self, converted: &Self) -> Self {
+        match self.pager {
+            Some(_) => self,
+            None => Self { pager: converted.pager.clone(), remark: converted.remark.clone(), ..self },
+        }
     }
 }
 
@@ -82,6 +104,8 @@ pub(crate) struct Presentation {
     pub(crate) escalation: Option<Arc<Escalation>>,
     /// The event that a plain one stands for.
     pub(crate) full: Option<Arc<IssueEvent>>,
+    /// The number of events in a row, up to this one, that have changed nothing for the reader.
+    pub(crate) silent_events: u32,
     /// From the ledger, once the machine's clock has been set.
     pub(crate) steady: Option<SteadyTimes>,
 }
@@ -170,16 +194,6 @@ impl Facts {
         self.composed().circumstances
     }
 
-    pub fn before_remark(&self) -> Option<&Arc<BeforeRemark>> {
-        self.published().before_remark.as_ref()
-    }
-
-    pub fn set_before_remark(&mut self, before: Option<Arc<BeforeRemark>>) {
-        if self.before_remark() != before.as_ref() {
-            self.published_mut().before_remark = before;
-        }
-    }
-
     /// Returns the worst state of an own issue that has recovered or closed.
     pub fn problem(&self) -> Option<&WorstState> {
         self.published().problem.as_deref()
@@ -204,6 +218,12 @@ impl Facts {
 
     pub fn memo(&self) -> &Memo {
         &self.parts().memo
+    }
+
+    pub fn set_memo(&mut self, memo: Memo) {
+        if *self.memo() != memo {
+            *self.memo_mut() = memo;
+        }
     }
 
     /// Copies the facts if they are shared.

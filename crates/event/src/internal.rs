@@ -3,7 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 pub use crate::addressee::Addressee;
-pub use crate::circumstances::{BeforeRemark, Circumstances, Comeback};
+pub use crate::circumstances::Circumstances;
 pub use crate::cluster::Replication;
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{Composed, Escalation, Memo, Reported, SteadyTimes};
@@ -23,6 +23,7 @@ pub use crate::onset::Onset;
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
 pub use crate::problem::{ProblemTimes, WorstState, magnitude, map_times, set_times};
+pub use crate::remarks::{Comeback, PagerText, Remark};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
 pub use crate::short_title::with_short_names;

@@ -6,8 +6,9 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::addressee::Addressee;
-use crate::circumstances::{BeforeRemark, Circumstances};
+use crate::circumstances::Circumstances;
 use crate::facts::{Composed, Published};
+use crate::legacy::{BeforeRemark, convert_remarks};
 use crate::problem::{ProblemTimes, WorstState, optional_time};
 use crate::stated::Stated;
 use crate::{
@@ -74,8 +75,8 @@ struct KeyJson {
     catching_up: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     circumstances: Circumstances,
-    #[serde(default, skip_serializing_if = "is_default")]
-    before_remark: Option<Arc<BeforeRemark>>,
+    #[serde(default, skip_serializing)]
+    before_remark: Option<Box<BeforeRemark>>,
     #[serde(default, skip_serializing_if = "is_default", serialize_with = "optional_time")]
     began_at: Option<DateTime<Utc>>,
     #[serde(default, skip_serializing_if = "is_default", serialize_with = "optional_time")]
@@ -112,8 +113,7 @@ impl KeyJson {
             waits_for_streams,
             raised,
         } = key.stated().clone();
-        let Published { composed, acknowledgement, before_remark, problem, addressee, moved } =
-            facts.published().clone();
+        let Published { composed, acknowledgement, problem, addressee, moved } = facts.published().clone();
         let Composed { stability, notes, circumstances, is_on_host } = composed;
         let ProblemTimes { began_at, last_seen_at } = times;
         Self {
@@ -134,7 +134,7 @@ impl KeyJson {
             within_limit,
             catching_up,
             circumstances,
-            before_remark,
+            before_remark: None,
             began_at,
             last_seen_at,
             problem,
@@ -164,8 +164,8 @@ impl KeyJson {
         };
         let Self { stability, notes, circumstances, is_on_host, .. } = self;
         let composed = Composed { stability, notes, circumstances, is_on_host };
-        let Self { acknowledgement, before_remark, problem, addressee, moved, .. } = self;
-        (key, Facts::new(Published { composed, acknowledgement, before_remark, problem, addressee, moved }))
+        let Self { acknowledgement, problem, addressee, moved, .. } = self;
+        (key, Facts::new(Published { composed, acknowledgement, problem, addressee, moved }))
     }
 }
 
@@ -210,7 +210,7 @@ impl<'de> Deserialize<'de> for IssueEvent {
     #[inline(never)]
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let EventJson {
-            key,
+            mut key,
             episode,
             sequence,
             state,
@@ -223,8 +223,9 @@ impl<'de> Deserialize<'de> for IssueEvent {
             opened_at,
             at,
         } = EventJson::<String, Vec<Reading>>::deserialize(deserializer)?;
+        let before_remark = key.before_remark.take();
         let (key, facts) = key.into_parts();
-        Ok(Self {
+        let mut issue = Self {
             key,
             episode,
             sequence,
@@ -238,7 +239,9 @@ impl<'de> Deserialize<'de> for IssueEvent {
             opened_at,
             at,
             facts,
-        })
+        };
+        convert_remarks(&mut issue, before_remark);
+        Ok(issue)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::circumstances::Comeback;
 use crate::problem::ProblemTimes;
+use crate::remarks::Remark;
 use crate::{GroupContent, IssueKey, Labels, Name};
 
 /// What a detector, a sender or a group states about an issue. It is in the JSON form.
@@ -43,8 +43,8 @@ pub struct Hints {
     pub is_replaced: bool,
     /// Whether the cluster accepts no writes.
     pub is_outage: bool,
-    /// Whether the node has joined the cluster again since it logged the problem.
-    pub comeback: Option<Comeback>,
+    /// Set if the node has joined the cluster again since it logged the problem.
+    pub remark: Option<Arc<Remark>>,
 }
 
 /// The parts of an ID that a delivery adds to the identity.

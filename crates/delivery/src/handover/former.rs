@@ -82,7 +82,10 @@ impl Deliveries<'_> {
             };
             let mut routes = issues.iter().filter_map(|issue| self.integration.select(ledger.find(issue)?).ok());
             let sends_resolved = routes.all(|route| route.timing.send_resolved);
-            let close = IssueEvent { key: progress.delivered().alert_key(&last.key), ..closed_by_hand(last, now) };
+            let close = IssueEvent {
+                key: progress.delivered().alert_key(&last.key),
+                ..closed_by_hand(&former.view(last), now)
+            };
             let receipt = progress.delivered().receipt.clone();
             Some(FormerAlert { integration: former.clone(), close, receipt, subject, issues, sends_resolved })
         };

@@ -8,7 +8,6 @@ use foldhash::fast::FixedState;
 use slab::Slab;
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::{BeforeRemark, Circumstances};
 use tidegate_event::{Event, Facts, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
@@ -26,8 +25,6 @@ use crate::{Integration, Timing};
 #[derive(Debug, Default)]
 pub(super) struct Groups {
     pub(super) form: Form,
-    /// Whether the destination is a pager, whose groups show no remarks of their members.
-    pub(super) is_pager: bool,
     all: Slab<Group>,
     /// The group that new members join, by the key that their route gives it. An open group keeps its own key.
     by_identity: HashMap<IssueKey, usize, FixedState>,
@@ -222,14 +219,7 @@ impl Groups {
             group.end(issue, placement.is_held);
         } else {
             self.of_member.insert(issue.key.clone(), id);
-            let restored = if self.is_pager {
-                let restored = BeforeRemark::restore(issue);
-                Circumstances::omit_remarks(restored.as_ref().unwrap_or(issue)).or(restored)
-            } else {
-                None
-            };
-            let restored = restored.map(|issue| Arc::new(issue.into()));
-            group.put(restored.as_ref().unwrap_or(event), placement, now, effects);
+            group.put(event, placement, now, effects);
         }
     }
 

@@ -11,7 +11,6 @@ use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::internal::stated;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
-use tidegate_sink::Keeps;
 
 pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
@@ -44,7 +43,6 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.form = Form::of(lane.outbox.profile());
-        state.groups.is_pager = lane.outbox.profile().keeps() == Keeps::Alerts;
         Self { integration, lane, state, responses: Responses::NONE, is_failing: false, is_rejecting: false }
     }
 
@@ -249,7 +247,7 @@ impl<'a> Recipient<'a> {
         let Some(wait) = wait else {
             let deadline =
                 escalation.and_then(|escalation| escalation.deadline(path.escalate_after(), received_at(issue)));
-            return self.group(event, path, deadline, now, effects);
+            return self.group(&self.integration.view_event(event), path, deadline, now, effects);
         };
         // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
         closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);

@@ -85,9 +85,9 @@ impl Responses {
         if issue.acknowledgement().is_none() && issue.severity <= response.severity {
             view = view.with_acknowledgement(response.acknowledgement.clone());
         }
-        if let Some(mut before) = issue.facts.before_remark().cloned() {
-            Arc::make_mut(&mut before).sequence = before.sequence.saturating_add(response.events);
-            view.facts.set_before_remark(Some(before));
+        if let Some(text) = &mut view.facts.memo_mut().pager {
+            Arc::make_mut(text).remark_events =
+                text.remark_events.min(issue.sequence.saturating_sub(response.sequence));
         }
         if issue.sequence == response.sequence {
             advance_time(&mut view, response.at);

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent};
-use tidegate_sink::Keeps;
 
 use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, needs_attention};
 use super::duplicates::Duplicate;
@@ -88,7 +87,7 @@ impl Thread for Single {
                     severity: issue.severity,
                     first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
                     news: None,
-                    has_changed: progress.pending().is_some() && !is_remark_for_pager(issue, progress, outbox),
+                    has_changed: has_changed(issue, progress),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
                     circumstances: issue.facts.circumstances(),
@@ -119,11 +118,9 @@ impl Thread for Single {
     }
 }
 
-/// Returns whether the pending event would only add a remark to the alert in a pager.
-fn is_remark_for_pager(issue: &IssueEvent, progress: Progress<'_>, outbox: &Outbox) -> bool {
-    let Some(before) = issue.facts.before_remark() else { return false };
-    let has_the_rest = (before.sequence..issue.sequence).contains(&progress.accepted_sequence());
-    outbox.profile().keeps() == Keeps::Alerts && has_the_rest && !progress.is_replay()
+/// Returns whether the pending event may differ from the alert in the destination.
+fn has_changed(issue: &IssueEvent, progress: Progress<'_>) -> bool {
+    progress.pending().is_some() && (progress.is_replay() || !issue.is_unchanged_since(progress.accepted_sequence()))
 }
 
 /// Returns whether an issue has recovered, but its event would be a first message, a rise or the end of an acknowledgement.

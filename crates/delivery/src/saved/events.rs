@@ -30,7 +30,7 @@ struct IssueRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     recap: Option<&'a Recap>,
     #[serde(flatten)]
-    memo: Option<&'a Memo>,
+    memo: &'a Memo,
     #[serde(flatten)]
     issue: &'a IssueEvent,
 }
@@ -114,7 +114,8 @@ fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     let mut issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
     // Most records have no memo, and the search costs much less than parsing the record again.
     if str::from_utf8(value).is_ok_and(Memo::may_be_in) {
-        *issue.facts.memo_mut() = serde_json::from_slice(value).map_err(unreadable)?;
+        let memo: Memo = serde_json::from_slice(value).map_err(unreadable)?;
+        issue.facts.set_memo(memo.or(issue.facts.memo()));
     }
     let former = former_stability(&issue);
     if former != Stability::Steady && serde_json::from_slice::<Version>(value).map_err(unreadable)?.version.is_none() {
@@ -147,7 +148,7 @@ pub fn save_issue_with(issue: &IssueEvent, recap: Option<&Recap>) -> Change {
     let recap = recap.filter(|recap| !recap.follows_from(issue));
     // Most issues fit.
     let mut value = Vec::with_capacity(1024);
-    let memo = (!issue.is_closed()).then(|| issue.facts.memo());
+    let memo = if issue.is_closed() { &issue.facts.memo().of_close() } else { issue.facts.memo() };
     // Plain data with string keys cannot fail to serialise.
     let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, recap, memo, issue });
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use tidegate_event::internal::{Kind, is_name_of, stated, with_node_address};
 use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
 
+use super::updates::Trigger;
 use super::{Entry, Ledger};
 use crate::consensus::Impact;
 use crate::invocation::Invocation;
@@ -31,8 +32,8 @@ impl Ledger {
             keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
         }
         let at = round.views.at;
-        let update = |key| if has_new_advice { self.update(key, false, at) } else { self.add_remark(key, at) };
-        keys.iter().filter_map(update).collect()
+        let trigger = if before.is_none() { Trigger::FirstRound } else { Trigger::Ordinary };
+        keys.iter().filter_map(|key| self.update(key, trigger, at)).collect()
     }
 
     /// Returns the last event of each open issue with the same cluster as `resource`, sorted by key.
@@ -46,7 +47,7 @@ impl Ledger {
     }
 
     /// The keys are sorted by kind and then by cluster, so it jumps over the other clusters in each kind.
-    fn entries_in(&self, cluster: Option<Name>) -> impl Iterator<Item = &Entry> {
+    pub(super) fn entries_in(&self, cluster: Option<Name>) -> impl Iterator<Item = &Entry> {
         let mut rest = self.open.range::<IssueKey, _>(..);
         std::iter::from_fn(move || {
             loop {

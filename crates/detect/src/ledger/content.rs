@@ -1,13 +1,13 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{BeforeRemark, Composed, Reported, Stated, stated, with_stated};
+use tidegate_event::internal::{Composed, Memo, PagerText, Remark, Reported, Stated, stated, with_stated};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity};
 
 use crate::compose::{Message, Phase, Report};
 
 /// The part of an issue event that can change within an episode.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(super) struct Content {
     pub(super) severity: Severity,
     pub(super) summary: String,
@@ -17,13 +17,15 @@ pub(super) struct Content {
     pub(super) stale: bool,
     pub(super) stated: Stated,
     pub(super) composed: Composed,
-    pub(super) before_remark: Option<Arc<BeforeRemark>>,
+    /// `None` without remarks.
+    pub(super) pager: Option<Arc<PagerText>>,
+    remark: Option<Arc<Remark>>,
     reported: Reported,
 }
 
 impl Content {
-    /// Combines a report with the message that was composed from it.
-    pub(super) fn new(report: &Report, message: Message) -> Self {
+    /// Combines a report with the messages that were composed from it, with and without its remarks.
+    pub(super) fn new(report: &Report, message: Message, for_pager: Option<Message>) -> Self {
         let reported = report.differences(&message);
         let Message { summary, cause, remedy, composed } = message;
         let (severity, evidence) = (report.details.severity, finite(report.details.evidence.clone()));
@@ -36,11 +38,15 @@ impl Content {
             stale: matches!(report.phase, Phase::Stale(_)),
             stated: report.stated.clone(),
             composed,
-            before_remark: None,
+            pager: for_pager.map(|Message { summary, cause, remedy, composed }| {
+                Arc::new(PagerText { summary, cause, remedy, circumstances: composed.circumstances, remark_events: 0 })
+            }),
+            remark: report.remark.clone(),
             reported,
         }
     }
 
+    /// Returns whether an event has this content. Its pager text can be older, after the end of a lender.
     pub(super) fn equals(&self, event: &IssueEvent) -> bool {
         self.severity == event.severity
             && self.stale == event.stale
@@ -50,7 +56,6 @@ impl Content {
             && self.evidence == event.evidence
             && self.stated == *stated(&event.key)
             && self.composed == *event.facts.composed()
-            && self.before_remark.is_none()
     }
 
     /// Creates the first event of an episode.
@@ -72,14 +77,12 @@ impl Content {
     }
 
     fn into_content_of(self, mut event: IssueEvent) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, stale, stated, composed, before_remark, reported } =
+        let Self { severity, summary, cause, remedy, evidence, stale, stated, composed, pager, remark, reported } =
             self;
         event.facts.set_composed(composed);
-        event.facts.set_before_remark(before_remark);
-        let reported = (reported != Reported::default()).then_some(reported);
-        if event.facts.memo().reported.as_deref() != reported.as_ref() {
-            event.facts.memo_mut().reported = reported.map(Arc::new);
-        }
+        let reported = (reported != Reported::default()).then(|| Arc::new(reported));
+        let memo = Memo { reported, remark, pager, since_update: None, ..event.facts.memo().clone() };
+        event.facts.set_memo(memo);
         IssueEvent { key: with_stated(event.key, stated), severity, summary, cause, remedy, evidence, stale, ..event }
     }
 }

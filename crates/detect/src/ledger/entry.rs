@@ -18,9 +18,10 @@ const REWORDED_INTERVAL: TimeDelta = TimeDelta::seconds(30);
 
 /// An open episode.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Entry {
     pub(super) last: IssueEvent,
-    /// When `last` was emitted. `last.at` may be in the future if the clock was set back.
+    /// When the last update was emitted; a remark is none. `last.at` may be in the future if the clock was set back.
     pub(super) emitted_at: DateTime<Utc>,
     /// The key of the last finding that has shown the problem. It names the nodes that the texts are about.
     pub(super) subject: IssueKey,
@@ -39,6 +40,8 @@ pub(super) struct Entry {
     pub(super) has_recovered: bool,
     /// Whether the next finding is an event even if nothing has changed.
     pub(super) must_repeat: bool,
+    /// Whether it has gained or lost a lender since its last event.
+    pub(super) has_other_lenders: bool,
     /// The steps of the clock since the acknowledgement.
     pub(super) acknowledgement_offset: TimeDelta,
 }
@@ -60,6 +63,7 @@ impl Entry {
             gone,
             has_recovered: false,
             must_repeat: false,
+            has_other_lenders: false,
             acknowledgement_offset: TimeDelta::zero(),
         }
     }
@@ -102,24 +106,8 @@ impl Entry {
         IssueEvent { sequence: self.last.sequence, ..pending.into_next(&self.last, self.last.at) }
     }
 
-    /// Returns whether a change must not wait for the update interval.
+    /// Returns whether a change must not wait for the update interval. A remark does not count.
     pub(super) fn is_urgent(&self, content: &Content) -> bool {
-        self.has_urgent_news(content) || content.composed.circumstances != self.last.facts.circumstances()
-    }
-
-    /// Returns whether the last finding differs from the one `before` by a remark at most, which is not yet sent.
-    pub(super) fn has_only_remarks_since(&self, before: &Report) -> bool {
-        let (new, old) = (&self.report, before);
-        let is_comeback = new.circumstances.comeback != old.circumstances.comeback;
-        let has_pending_remark = self.pending.as_ref().is_some_and(|pending| pending.before_remark.is_some());
-        // Each further log line changes the evidence.
-        old.phase == Phase::Present
-            && new.details.evidence == old.details.evidence
-            && (is_comeback || (has_pending_remark && new.details == old.details))
-    }
-
-    /// Like [`is_urgent`](Self::is_urgent), but a remark does not count.
-    pub(super) fn has_urgent_news(&self, content: &Content) -> bool {
         let was_within_limit = stated(&self.last.key).within_limit;
         let shows_recovery = content.stated.within_limit && !self.has_recovered;
         let has_returned = was_within_limit && !content.stated.within_limit;
@@ -130,17 +118,20 @@ impl Entry {
             || new.node_address != last.node_address
             || new.raised != last.raised
             || new.incident != last.incident;
-        // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
         let (composed, sent) = (&content.composed, self.last.facts.composed());
-        let has_borrowed = content.remedy != self.last.remedy && composed.notes != sent.notes;
-        let lenders = if has_borrowed { composed.circumstances.lenders } else { sent.circumstances.lenders };
+        // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
+        let has_new_lender = composed.circumstances.lenders > sent.circumstances.lenders
+            && content.remedy != self.last.remedy
+            && composed.notes != sent.notes;
+        let news = |all: Circumstances| Circumstances { lenders: 0, ..all.without_remarks() };
         content.severity != self.last.severity
             || content.stale != self.last.stale
             || shows_recovery
             || has_returned
             || new.catching_up != last.catching_up
             || has_other_labels
-            || Circumstances { lenders, ..composed.circumstances }.has_news_since(sent.circumstances)
+            || has_new_lender
+            || news(composed.circumstances) != news(sent.circumstances)
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }
 
@@ -158,7 +149,11 @@ impl Entry {
 
     /// Returns whether an update, the close or the end of the acknowledgement is due later.
     pub(super) fn is_waiting(&self) -> bool {
-        self.pending.is_some() || self.lower.is_some() || self.gone.is_some() || self.acknowledged_until().is_some()
+        self.pending.is_some()
+            || self.has_other_lenders
+            || self.lower.is_some()
+            || self.gone.is_some()
+            || self.acknowledged_until().is_some()
     }
 
     /// Returns whether the time of the acknowledgement is over. It does not expire while the problem is gone, because a pager
@@ -195,8 +190,11 @@ impl Entry {
         let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
         // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
         let key = &self.last.key;
+        let last = self.last.for_pager();
+        let (summary, remedy) =
+            pending.pager.as_ref().map_or((&pending.summary, &pending.remedy), |text| (&text.summary, &text.remedy));
         let has_other_edit =
-            pending.remedy != self.last.remedy && (SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key));
-        !has_same_wording(&self.last.summary, &pending.summary) || has_other_edit
+            *remedy != last.remedy && (SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key));
+        !has_same_wording(&last.summary, summary) || has_other_edit
     }
 }

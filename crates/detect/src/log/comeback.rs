@@ -1,9 +1,11 @@
 //! Decides whether a node is back after a crash or a truncation, and what is left to do then.
 
+use std::sync::Arc;
+
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::figure::time;
-use tidegate_event::internal::Comeback;
+use tidegate_event::internal::{Comeback, Remark};
 use tidegate_event::{ClusterChange, ClusterState, Name, NodeState};
 
 use crate::consensus::is_member;
@@ -15,7 +17,7 @@ use crate::remedy::MORE_MEMORY;
 const MEMBER_FOR: i64 = 28_500;
 
 /// The first step for a node that has stopped again.
-pub(super) const CHECK_AGAIN: &str = "Check why the node has stopped again, and start the node unless it runs. ";
+const CHECK_AGAIN: &str = "Check why the node has stopped again, and start the node unless it runs. ";
 
 /// The work that remains when the node is back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,10 +56,22 @@ impl Aftermath {
 pub(super) struct Return {
     /// The issue has it.
     #[serde(skip)]
-    pub(super) comeback: Option<Comeback>,
+    pub(super) remark: Option<Arc<Remark>>,
     /// Whether the process that logged the line has ended. Not each fatal error ends it.
     pub(super) has_restarted: bool,
     member: Option<Membership>,
+    /// The longest time that a process was a member while the node counted as back, in milliseconds. The next one needs twice
+    /// that time, so that a crash loop does not edit the alert twice in each cycle.
+    #[serde(default)]
+    longest: i64,
+}
+
+/// The work that is left for a node that is back.
+pub(super) struct Work {
+    /// `None` if the remedy is configured.
+    pub(super) left: Option<String>,
+    /// Whether the issue covers the alert that would report the node as down.
+    pub(super) covers_stop: bool,
 }
 
 /// The process that is a member.
@@ -71,13 +85,18 @@ struct Membership {
 }
 
 impl Return {
-    pub(super) fn restored(comeback: Option<Comeback>) -> Self {
-        Self { comeback, has_restarted: comeback.is_some(), member: None }
+    pub(super) fn restored(remark: Option<Arc<Remark>>) -> Self {
+        Self { has_restarted: remark.is_some(), remark, ..Self::default() }
+    }
+
+    /// Starts again after another line that reports the problem.
+    pub(super) fn relapse(&mut self) {
+        *self = Self { longest: self.longest, ..Self::default() };
     }
 
     pub(super) fn restore(&mut self, saved: Self) {
         self.has_restarted |= saved.has_restarted;
-        self.member = saved.member;
+        (self.member, self.longest) = (saved.member, saved.longest);
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
@@ -89,33 +108,55 @@ impl Return {
         self.member = None;
     }
 
-    /// Processes a gossip round. Returns whether the comeback has changed.
-    pub(super) fn observe(&mut self, node: &NodeState, state: &ClusterState, at: DateTime<Utc>) -> bool {
+    /// Processes a gossip round. Returns whether the remark has changed.
+    pub(super) fn observe(&mut self, node: &NodeState, state: &ClusterState, work: Work, at: DateTime<Utc>) -> bool {
+        let before = self.remark.as_ref().map(|remark| remark.comeback);
+        let Some(comeback) = self.comeback(before, node, state, at).filter(|comeback| Some(*comeback) != before) else {
+            return false;
+        };
+        // A restart of the agent can lose the aftermath, so the first texts stay.
+        let first = self.remark.as_deref();
+        let sentence = first.map_or_else(|| self.sentence(), |first| first.sentence.clone());
+        let first_left = first.and_then(|first| first.remedy.as_deref()).map(|it| it.trim_start_matches(CHECK_AGAIN));
+        let first_step = if work.covers_stop && comeback == Comeback::WasBack { CHECK_AGAIN } else { "" };
+        let remedy = work.left.map(|left| format!("{first_step}{}", first_left.unwrap_or(&left)).into());
+        self.remark = Some(Arc::new(Remark { comeback, sentence, remedy }));
+        true
+    }
+
+    fn comeback(
+        &mut self,
+        before: Option<Comeback>,
+        node: &NodeState,
+        state: &ClusterState,
+        at: DateTime<Utc>,
+    ) -> Option<Comeback> {
         self.has_restarted |=
             !node.is_alive() || state.changes.contains(&ClusterChange::Restarted(node.member.clone()));
-        let is_other = self.member.as_ref().is_some_and(|member| member.instance != node.instance || member.since > at);
-        if is_other {
-            self.member = None;
-        }
-        let comeback = if node.role.is_some_and(is_member) {
-            let member =
-                self.member.get_or_insert_with(|| Membership { instance: node.instance.clone(), since: at, paused: 0 });
-            let lasted = (at - member.since).num_milliseconds() - member.paused;
-            match self.comeback {
-                _ if self.has_restarted && lasted >= MEMBER_FOR => Some(Comeback::IsBack),
-                Some(_) if is_other => Some(Comeback::WasBack),
-                comeback => comeback,
-            }
-        } else {
+        let is_other = self.member.take_if(|member| member.instance != node.instance || member.since > at).is_some();
+        if !node.role.is_some_and(is_member) {
             self.member = None;
             // An election takes each node's role for a moment.
-            self.comeback.map(|comeback| if node.is_alive() && !is_other { comeback } else { Comeback::WasBack })
+            return before.map(|before| if node.is_alive() && !is_other { before } else { Comeback::WasBack });
+        }
+        let member =
+            self.member.get_or_insert_with(|| Membership { instance: node.instance.clone(), since: at, paused: 0 });
+        let lasted = (at - member.since).num_milliseconds() - member.paused;
+        let comeback = match before {
+            _ if self.has_restarted && lasted >= MEMBER_FOR.max(self.longest.saturating_mul(2)) => {
+                Some(Comeback::IsBack)
+            }
+            Some(_) if is_other => Some(Comeback::WasBack),
+            _ => before,
         };
-        std::mem::replace(&mut self.comeback, comeback) != comeback
+        if comeback == Some(Comeback::IsBack) {
+            self.longest = self.longest.max(lasted);
+        }
+        comeback
     }
 
     /// Returns the sentence for the cause, with a leading space.
-    pub(super) fn sentence(&self) -> String {
+    fn sentence(&self) -> String {
         let sentence = |member: &Membership| format!(" The node was a member again at {}.", time(member.since));
         self.member.as_ref().map(sentence).unwrap_or_default()
     }

@@ -2,10 +2,9 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
-use tidegate_event::internal::Comeback;
 use tidegate_event::{Event, LogRecord, Presence, Resource, Sample, Severity, Signal};
 
-use super::comeback::{Aftermath, CHECK_AGAIN};
+use super::comeback::{Aftermath, Work};
 use super::old_crashes::OldCrashes;
 use super::{
     Clock, LogTruncation, LoggedIssue, MAX_NODES, NodeFatal, cut_line, fatal, is_from_database, quote, storage,
@@ -13,7 +12,7 @@ use super::{
 use crate::clock::to_ms;
 use crate::common::Common;
 use crate::figure::{duration, on};
-use crate::remedy::{Remedy, WriteRemedy, with_period};
+use crate::remedy::{Remedy, WriteRemedy};
 use crate::resources::Resources;
 use crate::{ClusterRound, ClusterRounds, Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
@@ -269,7 +268,7 @@ impl Outages {
         let new = IssueDetails::new(severity, summary)
             .with_cause(format!("{} {line}", problem.cause))
             .with_remedy(remedy.for_cause(&writer, problem.remedy));
-        let unresolved = earlier.filter(|issue| issue.returned.comeback.is_none());
+        let unresolved = earlier.filter(|issue| issue.returned.remark.is_none());
         let former = unresolved.and_then(|issue| Some((issue, issue.details.clone()?, self.aftermath(issue))));
         let is_crash = match problem.aftermath {
             Some(Aftermath::Damage) => false,
@@ -327,24 +326,10 @@ impl Outages {
         let node = round.state.resolve(resource.node.as_ref()?)?;
         let left = self.aftermath(&self.nodes.get(resource)?.state).remedy()?;
         let has_own_remedy = matches!(self.settings.common.remedy, Remedy::Text(_));
-        let is_fatal = self.nodes.kind() == NodeFatal::KIND;
+        let work = Work { left: (!has_own_remedy).then_some(left), covers_stop: self.nodes.kind() == NodeFatal::KIND };
         let details = self.edit(resource, round.views.at, |issue| {
-            let is_first = issue.returned.comeback.is_none();
-            let has_changed = issue.returned.observe(node, &round.state, round.views.at);
-            if !has_changed {
-                return None;
-            }
-            let details = issue.details.as_mut()?;
-            if is_first {
-                details.cause = with_period(&details.cause) + &issue.returned.sentence();
-            }
-            if !has_own_remedy {
-                let left = if is_first { &left } else { details.remedy.trim_start_matches(CHECK_AGAIN) };
-                // This issue covers the alert that would report the node as down.
-                let is_down = is_fatal && issue.returned.comeback == Some(Comeback::WasBack);
-                details.remedy = format!("{}{left}", if is_down { CHECK_AGAIN } else { "" }).into();
-            }
-            Some(details.clone())
+            let has_changed = issue.returned.observe(node, &round.state, work, round.views.at);
+            if has_changed { issue.details.clone() } else { None }
         })??;
         Some(self.nodes.finding_with_reason(resource, Condition::Met(details), round.views.at))
     }

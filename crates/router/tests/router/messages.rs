@@ -177,7 +177,7 @@ async fn group_of_a_pager_has_no_comeback_to_correct() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pager_with_the_remedy_of_a_comeback_gets_the_next_crash_at_once_but_no_restart() {
+async fn pager_keeps_the_remedy_of_the_crash_and_so_needs_no_edit_after_a_relapse() {
     let both = [true, false];
     let cases = both.into_iter().flat_map(|a| both.into_iter().flat_map(move |b| both.map(|c| (a, b, c))));
     for (has_stopped, is_acknowledged, logs_again) in cases {
@@ -206,9 +206,8 @@ async fn pager_with_the_remedy_of_a_comeback_gets_the_next_crash_at_once_but_no_
             round(false).await;
         }
         let case = format!("{has_stopped} {is_acknowledged} {logs_again}");
-        assert_eq!(last(&pager).remedy.contains("To prevent the next crash"), is_acknowledged && !logs_again, "{case}");
-        let edits = usize::from(is_acknowledged) + usize::from(is_acknowledged && logs_again);
-        assert_eq!(pager.calls().len(), 1 + edits, "{case}");
+        assert_eq!((last(&pager).cause, last(&pager).remedy), (first.cause, first.remedy), "{case}");
+        assert_eq!(pager.calls().len(), 1 + usize::from(is_acknowledged), "{case}");
     }
 }
 

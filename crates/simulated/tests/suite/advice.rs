@@ -178,7 +178,7 @@ fn a_late_truncation_reaches_the_pager_of_the_node_at_once() {
     site.run(1);
     let down = site.alert("cluster-consensus");
     assert!(down.remedy.starts_with("Disable the automatic restart of node a:2113, and copy"), "{}", down.remedy);
-    assert!(down.facts.before_remark().is_none());
+    assert_eq!(down.for_pager().remedy, down.remedy);
 }
 
 #[test]
@@ -202,7 +202,8 @@ fn a_node_is_back_after_30_s_as_a_member() {
         site.run(5);
         let back = site.alert(kind);
         assert!(site.is_back(kind) && back.remedy.starts_with(left) && !back.waits_to_close(), "{back:?}");
-        assert!(back.facts.before_remark().is_some(), "a pager needs no edit");
+        assert!(back.for_pager().is_unchanged_since(back.sequence - 1), "a pager needs no edit");
+        assert!(!back.for_pager().remedy.starts_with(left));
 
         site.restart_agent();
         site.processes[0] = None;
@@ -217,6 +218,25 @@ fn a_node_is_back_after_30_s_as_a_member() {
         site.run(1);
         assert!(!site.alert(kind).remedy.starts_with(left) && site.alert("cluster-consensus").cause.contains("logged"));
     }
+}
+
+#[test]
+fn a_crash_loop_has_one_comeback_until_a_process_runs_twice_as_long() {
+    let mut site = Site::new();
+    for _ in 0..23 {
+        site.end(0, "Host terminated unexpectedly");
+        site.run(10);
+        site.start(0);
+        site.run(50);
+    }
+    let crashes = || site.events.iter().filter(|event| **event.key.kind() == *NodeFatal::KIND);
+    assert_eq!(crashes().filter(|event| event.summary.contains("is back")).count(), 1);
+    // The first event, the leader, the comeback and its end, and a later line every five minutes.
+    assert_eq!(crashes().count(), 4 + 4);
+    site.run(35);
+    assert!(!site.is_back("node-fatal"));
+    site.run(15);
+    assert!(site.is_back("node-fatal"));
 }
 
 #[test]

@@ -68,7 +68,7 @@ impl AlertLane {
         let handover = former.saved.as_ref().map(|saved| Handover { saved, integration });
         for event in former.outbox.final_events().filter(|event| !is_moved(event)) {
             if self.subscription.may_read(event) || handover.is_some_and(|it| self.becomes_letter(event, it)) {
-                self.outbox.put_again(event, 0, now);
+                self.outbox.put_again(&integration.view_event(event), 0, now);
             }
         }
         self.exclude_notifications(now);

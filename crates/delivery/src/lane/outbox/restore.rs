@@ -11,6 +11,7 @@ use tidegate_store::StoreError;
 use super::proof::Rejected;
 use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Waiting, read_episode};
 use crate::Events;
+use crate::integration::view::shows_remarks;
 use crate::lane::{Stamp, Subject};
 
 impl Outbox {
@@ -85,6 +86,10 @@ impl Outbox {
         delivered.may_be_acknowledged &= delivered.is_seen && self.profile.keeps() == Keeps::Alerts;
         if delivered.may_be_acknowledged {
             delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
+        }
+        if !shows_remarks(&self.profile) {
+            // 0.1.7 saved them for each destination. A difference would make an edit urgent.
+            delivered.circumstances = delivered.circumstances.without_remarks();
         }
         if delivered.is_rejected_alone {
             delivered.rejected = Some(Rejected::passed(event, delivered.rejected_page, &self.profile).into());

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Circumstances, to_moved, to_plain, without_text};
+use tidegate_event::internal::{to_moved, to_plain, without_text};
 use tidegate_event::{Event, IssueEvent, Notice, Severity};
-use tidegate_sink::{Delivery, Keeps};
+use tidegate_sink::Delivery;
 
 use super::entry::Entry;
 use super::proof::Recipient;
@@ -102,12 +102,6 @@ impl Outbox {
         let episode = self.entries[id].episode(Stamp::of(&delivery.event).episode);
         let is_private = episode.is_some_and(|it| it.delivered.is_inherited) && !scope.may_read(&delivery.event);
         let mut delivery = with_alert_identity(&self.entries[id], delivery);
-        if self.profile.keeps() == Keeps::Alerts
-            && let Event::Issue(issue) = &*delivery.event
-            && let Some(shortened) = Circumstances::omit_remarks(issue)
-        {
-            delivery.event = Arc::new(shortened.into());
-        }
         if is_private && let Event::Issue(closed) = &*delivery.event {
             delivery.event = Arc::new(without_text(closed).into());
         } else if self.rejections.is_next_plain(id) {

@@ -282,6 +282,7 @@ impl IntegrationState {
         };
         let views: Vec<_> =
             open.into_iter().map(|issue| tenant.map_or(Cow::Borrowed(issue), |it| it.view(issue))).collect();
+        let views: Vec<_> = views.iter().map(|issue| self.integration.view(issue)).collect();
         closing.closes = Some(ClosingLane::new(&self.alerts, views.iter().map(AsRef::as_ref), now));
     }
 

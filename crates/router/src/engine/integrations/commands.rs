@@ -322,7 +322,8 @@ impl Integrations {
         if let Some(batch) = &mut integration.batch {
             batch.offer_again(lines, now);
         }
-        for letter in alerts {
+        for mut letter in alerts {
+            letter.event = integration.integration.view_event(&letter.event);
             let has_newer = matches!(&*letter.event, Event::Notification(one) if latest.notifications.has_newer(one));
             effects.changes.extend(integration.alerts.offer_letter(letter, has_newer, now));
             effects.needs_save = true;

@@ -70,15 +70,16 @@ impl Integrations {
 
     /// Returns an event as an integration receives it.
     pub(super) fn view(&self, event: Arc<Event>, integration: &Integration) -> Arc<Event> {
-        match (self.viewer(integration), &*event) {
+        integration.view_event(&match (self.viewer(integration), &*event) {
             (Some(tenant), Event::Issue(issue)) => Arc::new(tenant.view(issue).into_owned().into()),
             _ => event,
-        }
+        })
     }
 
     /// Returns the saved events as an integration receives them.
     pub(super) fn view_all<'a>(&self, events: &'a Events, integration: &Integration) -> Cow<'a, Events> {
-        if self.viewer(integration).is_none() {
+        let is_same = |event| Arc::ptr_eq(event, &integration.view_event(event));
+        if self.viewer(integration).is_none() && events.values().all(is_same) {
             return Cow::Borrowed(events);
         }
         Cow::Owned(

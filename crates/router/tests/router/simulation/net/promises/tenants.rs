@@ -15,7 +15,7 @@ use crate::simulation::search::pick;
 
 #[test]
 fn only_tenant_receives_the_events_that_the_operator_would() {
-    Promise { schedule, violations, known_faults: &[UNSAVED_TAKE_BACK, EARLIER_EDIT, CLOCK_STEP, WORST_STATE] }.check();
+    Promise { schedule, violations, known_faults: &[UNSAVED_TAKE_BACK, CLOCK_STEP, WORST_STATE] }.check();
 }
 
 const CHAT: Destination = Destination::new(ServiceKind::Chat);
@@ -25,11 +25,6 @@ const ACKNOWLEDGE: Step = Click(0, 0, Response::Acknowledge);
 const UNSAVED_TAKE_BACK: KnownFault = KnownFault {
     situation: "a tenant's take-back applies although it could not be saved",
     example: || Schedule::new(&[CHAT], &[RAISE, ACKNOWLEDGE, FailSaves(1), Click(0, 0, Response::TakeBack), Wait(4)]),
-};
-
-const EARLIER_EDIT: KnownFault = KnownFault {
-    situation: "after a restart, only the operator's response delays the next change of the text",
-    example: || Schedule::new(&[CHAT], &[RAISE, Wait(22), ACKNOWLEDGE, Wait(4), Reload, RAISE, Wait(1)]),
 };
 
 const CLOCK_STEP: KnownFault = KnownFault {
@@ -131,7 +126,6 @@ fn explain(difference: Difference, first: &Received, entries: &[Entry]) -> Optio
         Difference::WorstState => Some(&WORST_STATE),
         Difference::TextOrTime | Difference::Edit if has_clock_step => Some(&CLOCK_STEP),
         _ if was_acknowledged && has_clock_step && has_restart => Some(&CLOCK_STEP),
-        Difference::TextOrTime | Difference::Edit if has_restart => Some(&EARLIER_EDIT),
         _ => None,
     }
 }
@@ -143,9 +137,8 @@ fn received(entries: &[Entry], destinations: usize) -> Vec<Received> {
         for (round, call) in calls(entries, destination) {
             let issue = call.issue();
             let mut content = json!({ "notice": issue.notice().map(Notice::as_str), "event": issue });
-            // The episode is random, and only the pipeline reads the other value.
+            // The episode is random.
             content["event"]["episode"].take();
-            content["event"]["key"]["before_remark"].take();
             let is_edit = call.delivery.prior.is_some() && issue.notice().is_none() && !issue.is_closed();
             all.push(Received { round, destination, alert: name(issue), is_edit, content });
         }
