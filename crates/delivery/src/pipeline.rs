@@ -39,7 +39,6 @@ mod preview;
 mod reason;
 mod recipient;
 mod releases;
-mod responses;
 mod rise;
 mod saved;
 mod select;
@@ -74,12 +73,12 @@ pub use select::{Selection, without_recipient};
 pub use services::{listed_streams, with_listed};
 pub(crate) use singles::Singles;
 pub use state::{RecipientState, StepTime};
+pub(crate) use tenant::TENANTS;
 pub use tenant::TenantPipeline;
 pub(crate) use thread::Placement;
 
 use crate::{AlertLane, InhibitRule, Inhibitions, Mute};
 use party::{Party, Shared};
-use responses::Responses;
 use targets::Targets;
 
 /// The part of the decision that all integrations share: the holds, and the issues to look at again.
@@ -141,7 +140,7 @@ impl Pipeline {
         durable: u64,
         now: DateTime<Utc>,
     ) -> Effects {
-        let shared = Shared { holds: &self.holds, ledger, responses: Responses::NONE, durable, now };
+        let shared = Shared { holds: &self.holds, ledger, durable, now };
         self.operator.run(recipients, shared, &mut self.random)
     }
 

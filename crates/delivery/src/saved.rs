@@ -8,3 +8,4 @@ pub(crate) mod notifications;
 pub(crate) mod reader;
 pub(crate) mod record;
 pub(crate) mod removed;
+mod responses;

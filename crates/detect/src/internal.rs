@@ -23,6 +23,7 @@ pub use crate::invocation::Invocation;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::payloads::{Advice, Deployment, Lifetime, Restarts};
 pub use crate::lagging::{LagIncident, LagNote};
+pub use crate::ledger::acknowledgements::Update;
 pub use crate::ledger::timers::LedgerTimers;
 pub use crate::log::{LINES, StateSize};
 pub use crate::machine::{Fallback, Heap, Selected, ServerFigures, ServerMemory, Usage};

@@ -1,22 +1,22 @@
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{self, Kind, Part, ProblemTimes, ResourceLabels, set_times, stated};
+use tidegate_event::internal::{self, Kind, Owner, Part, ProblemTimes, ResourceLabels, set_times, stated};
 use tidegate_event::{
-    Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability,
-    time,
+    ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability, time,
 };
 
 use crate::compose::{Composer, Phase, Report};
+use crate::ledger::acknowledgements::Update;
 use crate::ledger::closed::Closed;
 use crate::ledger::entry::Entry;
 use crate::ledger::onsets::Onsets;
 use crate::ledger::updates::Trigger;
 use crate::{Condition, Finding, IssueDetails};
 
+pub(crate) mod acknowledgements;
 mod closed;
 mod clusters;
 mod content;
@@ -359,6 +359,12 @@ impl Ledger {
 
     /// Returns the delayed updates and closes that are due, sorted by key, then the ends of acknowledgements.
     pub fn tick(&mut self, now: DateTime<Utc>) -> Vec<IssueEvent> {
+        self.take_due(now).into_iter().map(|update| update.event).collect()
+    }
+
+    /// Like [`tick`](Self::tick), with the owner of each event.
+    #[doc(hidden)]
+    pub fn take_due(&mut self, now: DateTime<Utc>) -> Vec<Update> {
         let interval = self.update_interval;
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
         self.composer.notes.expire(now);
@@ -372,36 +378,10 @@ impl Ledger {
         self.waiting.retain(|key| self.open.get(key).is_some_and(Entry::is_waiting));
         let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(due);
         let keys: Vec<IssueKey> = self.waiting.iter().filter(is_due).cloned().collect();
-        let mut events: Vec<IssueEvent> = keys.iter().filter_map(|key| self.emit_due(key, now)).collect();
-        let has_expired =
-            |key: &&IssueKey| self.open.get(key).is_some_and(|entry| entry.has_expired_acknowledgement(now));
-        let expired: Vec<IssueKey> = self.waiting.iter().filter(has_expired).cloned().collect();
-        events.extend(expired.iter().filter_map(|key| self.acknowledge(key, None, now)));
-        events
-    }
-
-    /// Sets or removes the acknowledgement of an open issue. Returns the update if that is a change.
-    pub fn acknowledge(
-        &mut self,
-        key: &IssueKey,
-        acknowledgement: Option<Acknowledgement>,
-        at: DateTime<Utc>,
-    ) -> Option<IssueEvent> {
-        let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement() != acknowledgement.as_ref())?;
-        let mut event = entry.last.clone().with_acknowledgement(acknowledgement);
-        event.sequence = event.sequence.saturating_add(1);
-        internal::advance_time(&mut event, at);
-        if let Some(text) = &mut event.facts.memo_mut().pager {
-            Arc::make_mut(text).remark_events = 0;
-        }
-        event.facts.memo_mut().since_update = Some((event.at - entry.emitted_at).num_milliseconds());
-        entry.acknowledgement_offset = TimeDelta::zero();
-        // A delayed update keeps its time.
-        entry.last = event.clone();
-        if entry.is_waiting() {
-            self.waiting.insert(key.clone());
-        }
-        Some(event)
+        let events = keys.iter().filter_map(|key| self.emit_due(key, now));
+        let mut updates: Vec<Update> = events.map(|event| Update { event, owner: Owner::Operator }).collect();
+        updates.extend(self.expire_acknowledgements(now));
+        updates
     }
 
     /// Returns whether `symptom` is explained by another open issue.

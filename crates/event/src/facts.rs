@@ -10,6 +10,7 @@ use crate::circumstances::Circumstances;
 use crate::onset::Onset;
 use crate::problem::WorstState;
 use crate::remarks::{PagerText, Remark};
+use crate::responses::Responses;
 use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
@@ -72,17 +73,22 @@ pub struct Memo {
     /// The milliseconds since the last update, in an event that does not count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since_update: Option<i64>,
+    /// `None` if no tenant has responded, and in each event that a sink receives.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub responses: Option<Arc<Responses>>,
 }
 
 impl Memo {
     /// Returns whether a JSON text has the name of any field.
     pub fn may_be_in(json: &str) -> bool {
-        [r#""reported":"#, r#""onset":"#, r#""pager":"#, r#""since_update":"#].iter().any(|field| json.contains(field))
+        [r#""reported":"#, r#""onset":"#, r#""pager":"#, r#""since_update":"#, r#""responses":"#]
+            .iter()
+            .any(|field| json.contains(field))
     }
 
     /// Returns the part that is needed after the close, for a delivery.
     pub fn of_close(&self) -> Self {
-        Self { pager: self.pager.clone(), ..Self::default() }
+        Self { pager: self.pager.clone(), responses: self.responses.clone(), ..Self::default() }
     }
 
     /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.

@@ -25,6 +25,7 @@ pub use crate::plain::{full, to_plain};
 pub use crate::problem::{ProblemTimes, WorstState, magnitude, map_times, set_times};
 pub use crate::remarks::{Comeback, PagerText, Remark};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
+pub use crate::responses::Owner;
 pub use crate::sample::Audience;
 pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
@@ -176,7 +177,7 @@ pub fn set_steady_times(issue: &mut IssueEvent, times: SteadyTimes) {
 }
 
 /// Moves the time of an event forward to `at`. Its steady time keeps its distance, which is the offset of the machine's clock.
-pub fn advance_time(issue: &mut IssueEvent, at: DateTime<Utc>) {
+pub(crate) fn advance_time(issue: &mut IssueEvent, at: DateTime<Utc>) {
     let step = (crate::time::truncate(at) - issue.at).max(TimeDelta::zero());
     issue.at += step;
     if let Some(times) = issue.facts.presentation().steady {

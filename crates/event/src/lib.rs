@@ -75,6 +75,7 @@ mod problem;
 mod remarks;
 mod resource;
 mod resource_labels;
+mod responses;
 mod sample;
 mod severity;
 mod short_title;

@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::is_subsiding;
+use tidegate_event::internal::{Owner, is_subsiding};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Severity, figure};
 
 use super::incidents::Incidents;
@@ -124,10 +124,15 @@ impl Holds {
     /// Returns why an issue does not escalate at any time.
     #[doc(hidden)]
     pub fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
+        self.suspension_for(issue, &Owner::Operator)
+    }
+
+    /// Like [`suspension`](Self::suspension), for an issue as `owner` sees it.
+    pub(super) fn suspension_for(&self, issue: &IssueEvent, owner: &Owner) -> Option<Hold<'_>> {
         match issue.acknowledgement() {
             Some(_) => Some(Hold::Acknowledged),
             None if is_subsiding(issue) => Some(Hold::Recovering),
-            None => self.incidents.acknowledged_cover(issue).map(Hold::Duplicate),
+            None => self.incidents.acknowledged_cover(issue, owner).map(Hold::Duplicate),
         }
     }
 

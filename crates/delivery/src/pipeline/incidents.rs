@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::internal::{Kind, node, share_node, short_host};
+use tidegate_event::internal::{Kind, Owner, node, share_node, short_host};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Resource, Severity};
 
 /// The issues that can cover others or be covered, by their place.
@@ -18,7 +18,15 @@ pub(super) struct Related {
 pub(super) struct Incidents {
     pub(super) open: Related,
     /// Those that are acknowledged, and whose problem has not ended.
-    acknowledged: BTreeMap<IssueKey, (EpisodeId, Severity)>,
+    acknowledged: BTreeMap<IssueKey, Cover>,
+}
+
+#[derive(Debug, Clone)]
+struct Cover {
+    episode: EpisodeId,
+    severity: Severity,
+    /// Who has acknowledged it.
+    owners: Vec<Owner>,
 }
 
 impl Related {
@@ -61,7 +69,7 @@ impl Related {
     }
 
     /// Returns the issues on the host of an issue, or in its cluster if it has no node.
-    pub(super) fn near(&self, key: &IssueKey) -> impl Iterator<Item = &IssueKey> {
+    fn near(&self, key: &IssueKey) -> impl Iterator<Item = &IssueKey> {
         let host = Resource { part: None, ..place(key) };
         // The parts of a host and the nodes of a cluster follow it.
         self.by_place.range(host.clone()..).take_while(move |(other, _)| host.covers(other)).flat_map(|(_, keys)| keys)
@@ -78,10 +86,11 @@ impl Incidents {
             self.open.insert(key);
         }
         let was_covering = self.acknowledged.remove(key).is_some();
-        let is_handled = issue.acknowledgement().is_some() && !issue.is_closed() && !issue.waits_to_close();
+        let is_handled = issue.acknowledgements().next().is_some() && !issue.is_closed() && !issue.waits_to_close();
         let is_covering = is_handled && Kind::of(key).is_some_and(Kind::is_cover);
         if is_covering {
-            self.acknowledged.insert(key.clone(), (issue.episode, issue.severity));
+            let owners = issue.acknowledgements().map(|(owner, _)| owner).collect();
+            self.acknowledged.insert(key.clone(), Cover { episode: issue.episode, severity: issue.severity, owners });
         }
         if !was_covering && !is_covering {
             return Vec::new();
@@ -89,9 +98,11 @@ impl Incidents {
         self.open.near(key).filter(|other| *other != key).cloned().collect()
     }
 
-    /// Returns the acknowledged issue that covers an issue.
-    pub(super) fn acknowledged_cover(&self, issue: &IssueEvent) -> Option<&IssueKey> {
-        self.open.find_cover(issue, |key| self.acknowledged.get(key).copied())
+    /// Returns the issue that covers an issue, and that `owner` or the operator has acknowledged.
+    pub(super) fn acknowledged_cover(&self, issue: &IssueEvent, owner: &Owner) -> Option<&IssueKey> {
+        let applies = |cover: &&Cover| cover.owners.iter().any(|by| by == owner || *by == Owner::Operator);
+        self.open
+            .find_cover(issue, |key| self.acknowledged.get(key).filter(applies).map(|it| (it.episode, it.severity)))
     }
 }
 

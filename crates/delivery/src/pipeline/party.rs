@@ -8,22 +8,23 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::is_own_or_raised;
+use tidegate_event::internal::{Owner, is_own_or_raised};
 use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 use tidegate_store::Change;
 
 use super::chains::Chains;
 use super::escalations::{Escalation, Step};
 use super::recipient::{Path, separate_ids};
-use super::responses::Responses;
 use super::rise::Rise;
 use super::{Effects, Holds, Recipient, arrivals, as_issue, listed_streams, services};
+use crate::integration::view::map_issue;
 use crate::routing::RecipientFilter;
 use crate::{AlertLane, sooner};
 
 /// The escalations of a party, and the issues that its next run must process.
 #[derive(Debug, Default)]
 pub(super) struct Party {
+    pub(super) owner: Owner,
     pub(super) chains: Chains,
     /// The events of issues since the last run, in order.
     pub(super) events: Vec<Arc<Event>>,
@@ -36,7 +37,6 @@ pub(super) struct Party {
 pub(super) struct Shared<'a> {
     pub(super) holds: &'a Holds,
     pub(super) ledger: &'a Ledger,
-    pub(super) responses: &'a Responses,
     /// The number of the last save that has ended.
     pub(super) durable: u64,
     pub(super) now: DateTime<Utc>,
@@ -134,12 +134,12 @@ impl Party {
         (0..paths.len()).filter(is_selected).map(escalation).collect()
     }
 
-    /// Returns the new events, and then the last event of each marked issue.
+    /// Returns the new events, and then the last event of each marked issue, as its owner sees them.
     fn take_changed<'l>(
         &mut self,
         recipients: &mut [Recipient<'_>],
         filter: RecipientFilter,
-        Shared { ledger, responses, now, .. }: Shared<'l>,
+        Shared { ledger, now, .. }: Shared<'l>,
     ) -> impl Iterator<Item = (Arc<Event>, Reason)> + use<'l> {
         let has_new_failure = recipients.iter().any(|one| Role::of(one, filter) == Role::Step && one.has_new_failure());
         let mut marked = take(&mut self.marked);
@@ -154,11 +154,13 @@ impl Party {
         }
         for_logs.retain(|key| !marked.contains(key));
         let last_events = |keys: BTreeSet<IssueKey>, reason| {
-            keys.into_iter()
-                .filter_map(move |key| Some((Arc::new(responses.view(ledger.find(&key)?).into_owned().into()), reason)))
+            keys.into_iter().filter_map(move |key| Some((Arc::new(ledger.find(&key)?.clone().into()), reason)))
         };
         let new = take(&mut self.events).into_iter().map(|event| (event, Reason::NewEvent));
-        new.chain(last_events(marked, Reason::Marked)).chain(last_events(for_logs, Reason::MarkedByLogService))
+        let all =
+            new.chain(last_events(marked, Reason::Marked)).chain(last_events(for_logs, Reason::MarkedByLogService));
+        let owner = self.owner.clone();
+        all.map(move |(event, reason)| (map_issue(event, |issue| issue.seen_by(&owner)), reason))
     }
 }
 

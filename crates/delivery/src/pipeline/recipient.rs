@@ -16,7 +16,6 @@ pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
 use super::escalations::{Escalation, FAILING_FOR, Step, StepDelivery, Wait};
 use super::group_text::Form;
-use super::responses::Responses;
 use super::rise::Rise;
 use super::services::shared_incident;
 use super::{Effects, Hold, HoldReason, Holds, Placement, RecipientState, Singles, as_issue, closes, is_group};
@@ -32,8 +31,6 @@ pub struct Recipient<'a> {
     integration: &'a Integration,
     lane: &'a mut AlertLane,
     state: &'a mut RecipientState,
-    /// Those of its tenant, if it is isolated.
-    pub(super) responses: &'a Responses,
     is_failing: bool,
     /// Whether it fails only by rejections. They count for the rejected issues, and for its own `sink-unavailable`.
     is_rejecting: bool,
@@ -43,7 +40,7 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.form = Form::of(lane.outbox.profile());
-        Self { integration, lane, state, responses: Responses::NONE, is_failing: false, is_rejecting: false }
+        Self { integration, lane, state, is_failing: false, is_rejecting: false }
     }
 
     /// Reads from the gate whether the integration is failing. Then the next step of an escalation does not wait.
@@ -269,7 +266,7 @@ impl<'a> Recipient<'a> {
         if delay.is_zero() || self.has_alert(issue, path.identity.as_ref(), now) {
             return None;
         }
-        if holds.suspension(issue).is_some() || holds.cover(issue, |key| self.responses.as_cover(key)).is_some() {
+        if holds.suspension_for(issue, &self.integration.owner()).is_some() {
             return Some(Wait::Suspended(escalation.due(delay)));
         }
         if !escalation.has_reached(delay, now) {

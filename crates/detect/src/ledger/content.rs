@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Composed, Memo, PagerText, Remark, Reported, Stated, stated, with_stated};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity};
 
+use super::acknowledgements::with_severity;
 use crate::compose::{Message, Phase, Report};
 
 /// The part of an issue event that can change within an episode.
@@ -64,15 +65,13 @@ impl Content {
         self.into_content_of(bare)
     }
 
-    /// Creates the event after `last`. Its time is not before that of `last`. A higher severity ends the acknowledgement.
+    /// Creates the event after `last`. Its time is not before that of `last`.
     pub(super) fn into_next(self, last: &IssueEvent, at: DateTime<Utc>) -> IssueEvent {
-        let mut next = IssueEvent::new(last.key.clone(), last.episode, self.severity, "", at.max(last.at));
+        let mut next = IssueEvent::new(last.key.clone(), last.episode, last.severity, "", at.max(last.at));
         (next.sequence, next.opened_at, next.facts) =
             (last.sequence.saturating_add(1), last.opened_at, last.facts.clone());
         next.facts.set_problem(None);
-        if self.severity > last.severity {
-            next = next.with_acknowledgement(None);
-        }
+        let next = with_severity(next, self.severity);
         self.into_content_of(next)
     }
 

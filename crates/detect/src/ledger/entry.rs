@@ -1,5 +1,9 @@
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Circumstances, ProblemTimes, has_same_counts, has_same_wording, map_times, stated};
+use tidegate_event::internal::{
+    Circumstances, Owner, ProblemTimes, has_same_counts, has_same_wording, map_times, stated,
+};
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
 use crate::compose::{Phase, Report};
@@ -42,8 +46,8 @@ pub(super) struct Entry {
     pub(super) must_repeat: bool,
     /// Whether it has gained or lost a lender since its last event.
     pub(super) has_other_lenders: bool,
-    /// The steps of the clock since the acknowledgement.
-    pub(super) acknowledgement_offset: TimeDelta,
+    /// The sum of the steps of the clock since each acknowledgement.
+    pub(super) clock_steps: BTreeMap<Owner, TimeDelta>,
 }
 
 impl Entry {
@@ -64,7 +68,7 @@ impl Entry {
             has_recovered: false,
             must_repeat: false,
             has_other_lenders: false,
-            acknowledgement_offset: TimeDelta::zero(),
+            clock_steps: BTreeMap::new(),
         }
     }
 
@@ -80,7 +84,9 @@ impl Entry {
         if let Some(pending) = &mut self.pending {
             pending.stated.times = pending.stated.times.map(|at| at + own_step);
         }
-        self.acknowledgement_offset += step;
+        for (owner, _) in self.last.acknowledgements() {
+            *self.clock_steps.entry(owner).or_default() += step;
+        }
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
         self.reconfigured_at.iter_mut().for_each(|at| *at += step);
         self.gone.iter_mut().for_each(|(since, _)| *since += step);
@@ -153,17 +159,7 @@ impl Entry {
             || self.has_other_lenders
             || self.lower.is_some()
             || self.gone.is_some()
-            || self.acknowledged_until().is_some()
-    }
-
-    /// Returns whether the time of the acknowledgement is over. It does not expire while the problem is gone, because a pager
-    /// would open a new incident.
-    pub(super) fn has_expired_acknowledgement(&self, now: DateTime<Utc>) -> bool {
-        !self.last.waits_to_close() && self.acknowledged_until().is_some_and(|until| until <= now)
-    }
-
-    fn acknowledged_until(&self) -> Option<DateTime<Utc>> {
-        self.last.acknowledgement()?.until
+            || self.has_expiring_acknowledgement()
     }
 
     /// Returns whether the severity has been lower for long enough.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Kind, PagerText, SteadyTimes, set_steady_times, steady_times};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, time};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
 use super::Ledger;
 use super::content::Content;
@@ -115,10 +115,8 @@ impl Ledger {
             set_steady_times(&mut event, SteadyTimes { received_at, at });
         }
         if event.is_closed() {
-            // The escalation needs the acknowledged time. In an update, the corrected date would look like a new acknowledgement.
-            if let Some((entry, mut given)) = self.open.remove(&event.key).zip(event.acknowledgement().cloned()) {
-                given.at = time::truncate(given.at + entry.acknowledgement_offset);
-                event = event.with_acknowledgement(Some(given));
+            if let Some(entry) = self.open.remove(&event.key) {
+                event = entry.correct_acknowledgements(event);
             }
             self.waiting.remove(&event.key);
             self.closed.insert(event.episode);

@@ -1,6 +1,8 @@
 //! The results of one step of a part of the engine. Only the engine passes them on to the other parts.
 
 use tidegate_detect::Condition;
+use tidegate_detect::internal::Update;
+use tidegate_event::internal::Owner;
 use tidegate_event::{IssueEvent, IssueKey, Name};
 use tidegate_store::Change;
 
@@ -12,6 +14,8 @@ pub(super) struct Effects {
     pub(super) reports: Vec<(IssueKey, Condition)>,
     /// The new events of issues.
     pub(super) events: Vec<IssueEvent>,
+    /// The events in which only the response of a tenant has changed, each with the ID of that tenant.
+    pub(super) responses: Vec<(Name, IssueEvent)>,
     /// The updates that the ledger has delayed. The worst value often lies between two events.
     pub(super) delayed: Vec<IssueEvent>,
     /// The source of the log line that has caused the events.
@@ -41,6 +45,15 @@ impl Effects {
         Self { reports: reports.into_iter().collect(), ..Self::default() }
     }
 
+    pub(super) fn add_updates(&mut self, updates: impl IntoIterator<Item = Update>) {
+        for Update { event, owner } in updates {
+            match owner {
+                Owner::Operator => self.events.push(event),
+                Owner::Tenant(tenant) => self.responses.push((tenant, event)),
+            }
+        }
+    }
+
     /// Adds the results of the pipeline.
     pub(super) fn add_pipeline(&mut self, effects: tidegate_delivery::Effects) {
         self.group_events.extend(effects.events);
@@ -53,6 +66,7 @@ impl Effects {
         let Self {
             reports,
             events,
+            responses,
             delayed,
             log_source: _,
             group_events,
@@ -62,6 +76,11 @@ impl Effects {
             needs_save,
         } = self;
         let has_events = !reports.is_empty() || !events.is_empty() || !delayed.is_empty() || !group_events.is_empty();
-        !has_events && held_members.is_empty() && changes.is_empty() && later_changes.is_empty() && !needs_save
+        !has_events
+            && responses.is_empty()
+            && held_members.is_empty()
+            && changes.is_empty()
+            && later_changes.is_empty()
+            && !needs_save
     }
 }

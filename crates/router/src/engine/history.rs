@@ -147,6 +147,11 @@ impl History {
         std::iter::once(self.recaps.save(event, standings)).chain(self.stories.observe(event, self.clock.now()))
     }
 
+    /// Returns the change that saves the last event of an open issue again.
+    pub(super) fn save(&mut self, event: &IssueEvent) -> Change {
+        self.recaps.save(event, Vec::new())
+    }
+
     /// Records that an integration has received an issue, if that is still open.
     pub(super) fn record_delivery(&mut self, issue: &IssueKey, integration: &Name, ledger: &Ledger) -> Option<Change> {
         self.recaps.add_notified(ledger.find(issue)?, integration)

@@ -66,6 +66,8 @@ pub(super) struct Integrations {
     changed: BTreeSet<Name>,
     pipeline: Pipeline,
     has_decided: bool,
+    /// The events of the tenants' responses since the last run, each with the ID of its tenant.
+    responses: Vec<(Name, IssueEvent)>,
     /// `None` until there is an isolated integration.
     open_issues: Option<OpenIssues>,
     essentials: Essentials,
@@ -120,9 +122,10 @@ impl Integrations {
         let tenants = TenantPipeline::load(&*stores.state).await;
         let rules = std::mem::take(&mut parts.inhibit_rules);
         let integrations = Self {
-            all: Parties::new(tenants.map_err(|error| failed("cannot read the responses of the tenants", error))?),
+            all: Parties::new(tenants.map_err(|error| failed("cannot read the escalations of the tenants", error))?),
             changed: BTreeSet::new(),
             has_decided: false,
+            responses: Vec::new(),
             open_issues: None,
             with_essentials: BTreeSet::new(),
             written_to: Position::START,
@@ -286,7 +289,7 @@ impl Integrations {
     /// Decides what each integration sends. Also returns when to do so again.
     pub(super) fn decide(&mut self, ledger: &Ledger, durable: u64, now: DateTime<Utc>) -> (Effects, Wake) {
         self.all.wake_due(now);
-        self.inform_tenants();
+        self.inform_tenants(ledger);
         let (mut effects, mut wake) = (Effects::default(), None);
         for party in self.all.awake_mut() {
             let states = party.integrations.values_mut();

@@ -372,7 +372,7 @@ impl Issues {
             self.fallback.expire(now);
         }
         self.apply_findings(&mut effects);
-        effects.events.extend(self.ledger.tick(now));
+        effects.add_updates(self.ledger.take_due(now));
         effects
     }
 

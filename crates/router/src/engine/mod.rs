@@ -35,6 +35,7 @@ mod mutes;
 mod notifications;
 mod reconfigure;
 mod requests;
+mod responses;
 mod services;
 mod sources;
 mod start;
@@ -296,6 +297,9 @@ impl Engine {
                 self.storage.forget_log_issue(&event.key, || self.integrations.has_sent_unsaved(&event.key));
             }
             self.integrations.observe(event);
+        }
+        for (tenant, event) in effects.responses {
+            self.apply_response(tenant, event);
         }
         self.storage.add_later(effects.later_changes);
         if effects.needs_save {

@@ -2,23 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_delivery::{OpenDeliveries, with_listed};
+use tidegate_delivery::OpenDeliveries;
 use tidegate_detect::Ledger;
-use tidegate_event::{Acknowledgement, IssueEvent, Name};
+use tidegate_event::{IssueEvent, Name};
 use tokio::sync::mpsc;
 
 use super::Engine;
 use super::integrations::{FormerAlerts, NextSave, not_found};
-use super::issues::{AcknowledgementChange, Episodes};
-use super::storage::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
+use super::issues::Episodes;
+use super::storage::{ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use crate::handle::{Command, EpisodeMute, MuteChange, Request};
 use crate::intake_queue::Input;
 use crate::{RouterError, RouterErrorKind, Snapshot};
 
 const NOT_STALE: &str =
     "the issue is not stale, and closes when its problem ends; to stop its alerts until then, mute it";
-const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
-const STILL_STARTING: &str = "the service is still starting; try again later";
 
 impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
@@ -166,79 +164,6 @@ impl Engine {
         self.change_mute(change)
     }
 
-    fn acknowledge(
-        &mut self,
-        episodes: &Episodes,
-        change: &AcknowledgementChange,
-        tenant: Option<&str>,
-    ) -> Result<Requested, RouterError> {
-        let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
-        let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.party(tenant));
-        change.validate(self.clocks.machine.now())?;
-        match (tenant, change) {
-            (None, _) => self.acknowledge_for_all(issues, change),
-            (Some(tenant), AcknowledgementChange::Give(given)) => self.acknowledge_for_tenant(tenant, &issues, given),
-            (Some(tenant), AcknowledgementChange::TakeBack(_)) => self.take_back_for_tenant(tenant, &issues, change),
-        }
-    }
-
-    fn acknowledge_for_all(
-        &mut self,
-        mut issues: Vec<IssueEvent>,
-        change: &AcknowledgementChange,
-    ) -> Result<Requested, RouterError> {
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        if let AcknowledgementChange::TakeBack(_) = change {
-            self.integrations.end_tenants_acknowledgements(&issues, self.clocks.machine.now());
-        }
-        let mut effects = self.issues.acknowledge(&mut issues, change);
-        if let AcknowledgementChange::TakeBack(author) = change {
-            effects.changes.extend(self.history.take_back(&issues, author));
-        }
-        self.apply(effects);
-        Ok(Requested::Acknowledgement(issues))
-    }
-
-    fn acknowledge_for_tenant(
-        &mut self,
-        tenant: &str,
-        issues: &[IssueEvent],
-        given: &Acknowledgement,
-    ) -> Result<Requested, RouterError> {
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        let now = self.clocks.machine.now();
-        let given = self.issues.with_default_end(given.clone(), now);
-        let changed = self.integrations.respond(tenant, issues, Some(&given), now);
-        Ok(Requested::TenantAcknowledgement(tenant.into(), changed))
-    }
-
-    fn take_back_for_tenant(
-        &mut self,
-        tenant: &str,
-        issues: &[IssueEvent],
-        change: &AcknowledgementChange,
-    ) -> Result<Requested, RouterError> {
-        let refusal = |why| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, why));
-        let is_for_all = |issue: &IssueEvent| issue.acknowledgement().is_some();
-        if self.is_takeover && issues.iter().any(is_for_all) {
-            // The integrations that show who has acknowledged may still be added.
-            return refusal(STILL_STARTING);
-        }
-        // Before its isolation, the tenant acknowledged for everyone.
-        let is_shared = |issue: &&IssueEvent| self.integrations.has_acknowledged_for_all(tenant, issue);
-        let shared: Vec<IssueEvent> = issues.iter().filter(is_shared).cloned().collect();
-        let requested = match shared[..] {
-            [] if issues.iter().all(is_for_all) => return refusal(OF_OPERATOR),
-            [] => {
-                self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-                Requested::TenantAcknowledgement(tenant.into(), Vec::new())
-            }
-            [_, ..] => self.acknowledge_for_all(shared, change)?,
-        };
-        self.integrations.respond(tenant, issues, None, self.clocks.machine.now());
-        Ok(requested)
-    }
-
     fn close_stale(&mut self, episodes: &Episodes, author: &str) -> Result<Requested, RouterError> {
         let mut issues = self.integrations.select(episodes, None, self.issues.ledger())?;
         issues.retain(Ledger::can_close);
@@ -278,18 +203,8 @@ impl Engine {
         for requested in self.storage.refuse_requests() {
             match requested {
                 Requested::Mute(change) => self.storage.add([self.mutes.record(change.id())]),
-                Requested::Acknowledgement(before) => {
-                    let mut effects = self.issues.restore_acknowledgements(&before);
-                    effects
-                        .changes
-                        .extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
-                    self.apply(effects);
-                }
-                Requested::TenantAcknowledgement(tenant, issues) => {
-                    let ledger = self.issues.ledger();
-                    let current = |issue: &IssueEvent| ledger.find_episode(&issue.key, issue.episode);
-                    let open: Vec<IssueEvent> = issues.iter().filter_map(current).cloned().collect();
-                    self.integrations.respond(&tenant, &open, None, self.clocks.machine.now());
+                Requested::Acknowledgement(targets) => {
+                    self.restore_acknowledgements(&targets, self.clocks.machine.now());
                 }
                 Requested::Close => {}
             }

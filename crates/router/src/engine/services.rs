@@ -2,12 +2,15 @@
 //!
 //! A listed stream can open its issue minutes after the response, so this runs whenever such an issue changes.
 
-use tidegate_delivery::listed_streams;
-use tidegate_event::internal::stated;
-use tidegate_event::{IssueEvent, Name};
+use std::collections::BTreeSet;
+
+use chrono::{DateTime, Utc};
+use tidegate_delivery::{TenantPipeline, listed_streams};
+use tidegate_event::internal::{Owner, stated};
+use tidegate_event::{Acknowledgement, IssueEvent, Name};
 
 use super::Engine;
-use super::issues::AcknowledgementChange;
+use super::responses::Target;
 
 pub(super) fn is_stream(issue: &IssueEvent) -> bool {
     stated(&issue.key).incident.is_some()
@@ -19,25 +22,39 @@ impl Engine {
             return;
         }
         let streams: Vec<&IssueEvent> = self.issues.ledger().open().filter(|issue| is_stream(issue)).collect();
-        let integrations = self.integrations.party(None);
         let now = self.clocks.machine.now();
-
-        let stalled = streams.iter().copied().filter(|issue| !issue.waits_to_close());
-        let is_handled =
-            |issue: &&IssueEvent| issue.acknowledgement().is_some_and(|given| given.until.is_none_or(|end| now < end));
-        let listed = listed_streams(stalled.clone().filter(is_handled), stalled.clone(), &integrations).into_iter();
-        let listed: Vec<_> =
-            listed.filter_map(|(first, stream)| Some((first.acknowledgement()?.clone(), stream.clone()))).collect();
+        let listed = self.unacknowledged_streams(&streams, now);
 
         let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
-        let changes = self.mutes.add_listed_streams(&streams, |tenant| self.integrations.party(tenant), is_changing);
-        self.integrations.cover_tenants_streams(&stalled.collect::<Vec<_>>(), now);
+        let party = |tenant: Option<&str>| self.integrations.party(&TenantPipeline::owner(tenant));
+        let changes = self.mutes.add_listed_streams(&streams, party, is_changing);
         if !changes.is_empty() {
             self.storage.add(changes);
             self.integrations.set_mutes(self.mutes.active().to_vec(), self.issues.ledger());
         }
-        for (given, stream) in listed {
-            self.step(|engine| engine.issues.acknowledge(&mut vec![stream], &AcknowledgementChange::Give(given)));
+        for (target, given) in listed {
+            let given = self.issues.with_default_end(given, now);
+            self.step(|engine| engine.issues.acknowledge(&[target], Some(&given), now));
         }
+    }
+
+    /// Returns the stalled streams that an acknowledged alert lists, each with that acknowledgement.
+    fn unacknowledged_streams(&self, streams: &[&IssueEvent], now: DateTime<Utc>) -> Vec<(Target, Acknowledgement)> {
+        let stalled = || streams.iter().copied().filter(|issue| !issue.waits_to_close());
+        let owners: BTreeSet<Owner> =
+            stalled().flat_map(IssueEvent::acknowledgements).map(|(owner, _)| owner).collect();
+        let mut listed = Vec::new();
+        for owner in owners {
+            let given = |issue: &IssueEvent| {
+                issue.acknowledgement_of(&owner).filter(|given| given.until.is_none_or(|end| now < end)).cloned()
+            };
+            let handled = stalled().filter(|issue| given(issue).is_some());
+            let others = stalled().filter(|issue| issue.seen_by(&owner).acknowledgement().is_none());
+            for (first, stream) in listed_streams(handled, others, &self.integrations.party(&owner)) {
+                listed
+                    .extend(given(first).map(|given| (Target { owner: owner.clone(), issue: stream.clone() }, given)));
+            }
+        }
+        listed
     }
 }

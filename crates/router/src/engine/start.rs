@@ -55,6 +55,7 @@ impl Engine {
         let stores = open_stores(&mut parts, Arc::clone(&clocks.steady)).await?;
         let unreadable = |error| failed("cannot read the open issues", error);
         let mut saved = SavedEvents::load(&*stores.state).await.map_err(unreadable)?;
+        let converted = saved.convert_responses(&*stores.state).await.map_err(unreadable)?;
         let additions = Additions::load(&mut parts, &saved.events, &saved.notifications, clocks.steady.now()).await;
         let (additions, changes) =
             additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
@@ -101,7 +102,7 @@ impl Engine {
             is_volatile: parts.is_volatile,
             has_service_change: true,
         };
-        engine.storage.add(changes);
+        engine.storage.add(converted.into_iter().chain(changes));
         let effects = engine.issues.resume(&*stores.state).await?;
         engine.apply(effects);
         let effects = engine.issues.apply_settings(parts.detector_settings);

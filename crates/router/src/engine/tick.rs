@@ -15,7 +15,10 @@ impl Engine {
         let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
         let risen = self.mutes.follow_episodes(self.issues.ledger(), is_changing, date);
         self.storage.add_later(risen);
-        self.integrations.expire_tenants(self.issues.ledger(), self.is_takeover, date);
+        // During a takeover, a tenant without an integration may still get one.
+        if !self.is_takeover {
+            self.integrations.forget_former_tenants();
+        }
         if self.lease.is_required()
             && let Some(frozen_at) = self.freezes.tick(now)
         {

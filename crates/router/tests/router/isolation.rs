@@ -338,41 +338,16 @@ async fn acknowledge_in_shared_chat(scene: &Scene, router: &Running, name: &str)
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_tenant_takes_back_its_acknowledgement_from_before_its_isolation_once_the_restore_has_ended() {
+async fn an_acknowledgement_from_before_the_isolation_is_the_operators() {
     let scene = Scene::new();
     let router = scene.run().await;
     let episode = acknowledge_in_shared_chat(&scene, &router, "acme.chat").await;
-    // The restore waits for this integration.
-    router.handle.add(of_tenant("other.pager", &MockSink::new("other"), after(0))).await.expect("added");
     router.stop().await;
     let router = scene.run().await;
     wait(5).await;
-    let early = scene.chat.click(episode, ResponseAction::Unacknowledge).await;
-    assert!(matches!(&early, Reply::Refused(why) if why.contains("try again later")), "{early:?}");
-    router.handle.finish_restore().await.expect("it runs");
-    assert!(matches!(scene.chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
-    wait(20 * 60).await;
-    assert_eq!(scene.timelines()[1..], ["10 open", "15 open"]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_tenant_is_asked_to_retry_until_the_integration_that_has_acknowledged_is_restored() {
-    let scene = Scene::new();
-    let router = scene.run().await;
-    let late = Channel::new("late", &Service::new(Mode::Works), "guest");
-    let shared = after(0).with_tenant_scope("acme").with_clusters(["acme"]);
-    router.handle.add(Integration::new("acme.late", late.clone(), shared)).await.expect("added");
-    raise(&router, "acme", Severity::Critical).await;
-    let episode = late.episode();
-    late.click(episode, ResponseAction::Acknowledge).await;
-    router.stop().await;
-    let router = scene.run().await;
-    wait(5).await;
-    let early = scene.chat.click(episode, ResponseAction::Unacknowledge).await;
-    assert!(matches!(&early, Reply::Refused(why) if why.contains("try again later")), "{early:?}");
-    router.handle.add(of_tenant("acme.late", &late, after(0))).await.expect("added");
-    wait(5).await;
-    assert!(matches!(scene.chat.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
+    let reply = scene.chat.click(episode, ResponseAction::Unacknowledge).await;
+    assert!(matches!(&reply, Reply::Refused(why) if why.contains("only the operator")), "{reply:?}");
+    router.handle.unacknowledge(episode, "olga").await.expect("saved");
     wait(20 * 60).await;
     assert_eq!(scene.timelines()[1..], ["10 open", "15 open"]);
 }

@@ -24,7 +24,7 @@ impl Recipient<'_> {
         now: DateTime<Utc>,
     ) {
         if let Some(heir) = self.heir(issue, holds, ledger) {
-            self.lane.outbox.pass_on(issue, &self.integration.view(&self.responses.view(heir)), now);
+            self.lane.outbox.pass_on(issue, &self.integration.view(heir), now);
         }
     }
 

@@ -7,10 +7,8 @@ mod removal;
 mod retirement;
 mod seen;
 
-use std::borrow::Cow;
-
 use chrono::{DateTime, Utc};
-use tidegate_delivery::{BatchLane, ClosingLane, Health, RouterError, RouterErrorKind, TenantPipeline, Unsaved};
+use tidegate_delivery::{BatchLane, ClosingLane, Health, RouterError, RouterErrorKind, Unsaved};
 use tidegate_detect::Ledger;
 use tidegate_event::IssueEvent;
 use tidegate_store::Position;
@@ -191,7 +189,7 @@ impl IntegrationState {
 /// The steps.
 impl IntegrationState {
     /// Takes the steps that are due. `tenant`: that of an isolated integration.
-    pub(super) fn advance_closing(&mut self, around: Surroundings<'_>, tenant: Option<&TenantPipeline>) -> Progress {
+    pub(super) fn advance_closing(&mut self, around: Surroundings<'_>) -> Progress {
         let mut has_listed_closes = false;
         while let Some(seen) = self.observe(around.lines)
             && let Some(closing) = &mut self.closing
@@ -212,7 +210,7 @@ impl IntegrationState {
                 }
             };
             if seen.closes == Closes::CanStart && actions.contains(&Action::SendCloses) {
-                self.list_closes(around, tenant);
+                self.list_closes(around);
                 has_listed_closes = true;
             }
             let error = actions.contains(&Action::ReportFailure).then(|| self.closing_error(around.saves));
@@ -269,20 +267,14 @@ impl IntegrationState {
         Some(Seen { closes, is_sending_close, service, last_success, has_caller, queues })
     }
 
-    fn list_closes(
-        &mut self,
-        Surroundings { ledger, saves, now, .. }: Surroundings<'_>,
-        tenant: Option<&TenantPipeline>,
-    ) {
+    fn list_closes(&mut self, Surroundings { ledger, saves, now, .. }: Surroundings<'_>) {
         let Some(closing) = &mut self.closing else { return };
         closing.closes_save = saves.next;
         let open: Vec<&IssueEvent> = match &closing.process {
             Process::Removal { .. } => ledger.open().chain(self.pipeline.open_groups()).collect(),
             Process::Retirement { open, .. } => open.iter().collect(),
         };
-        let views: Vec<_> =
-            open.into_iter().map(|issue| tenant.map_or(Cow::Borrowed(issue), |it| it.view(issue))).collect();
-        let views: Vec<_> = views.iter().map(|issue| self.integration.view(issue)).collect();
+        let views: Vec<_> = open.into_iter().map(|issue| self.integration.view(issue)).collect();
         closing.closes = Some(ClosingLane::new(&self.alerts, views.iter().map(AsRef::as_ref), now));
     }
 

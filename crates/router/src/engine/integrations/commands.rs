@@ -74,7 +74,7 @@ impl Integrations {
     ) -> Result<Effects, StoreError> {
         let now = self.stores.clock.now();
         let name = integration.name().clone();
-        let events = &*self.view_all(events, &integration);
+        let events = &*integration.view_all(events);
         // Other unsaved deletions are from the start, and an integration that is added right after it continues those records.
         let is_changed = self.all.contains(&name) || self.deleted_with.contains_key(&name);
         let state = &WithUnsaved { store: &*self.stores.state, changes: if is_changed { &save.unsaved } else { &[] } };
@@ -165,7 +165,7 @@ impl Integrations {
             let now = self.stores.clock.now();
             state.configure(integration, self.settings, gate, now);
             let open = latest.ledger.open().chain(state.pipeline.open_groups());
-            let open = open.map(|issue| self.view(Arc::new(issue.clone().into()), &state.integration));
+            let open = open.map(|issue| Arc::new(state.integration.view(issue).into_owned().into()));
             effects.changes.extend(state.alerts.hand_over(&state.integration, open, now));
             effects.add_pipeline(state.pipeline.close_dropped_groups(&state.alerts, &mut self.random, now));
             state.pipeline.configure(&state.integration, latest.ledger);
@@ -288,7 +288,7 @@ impl Integrations {
     fn offer_again(&mut self, name: &Name, events: &[Arc<Event>], salt: u64, ledger: &Ledger, effects: &mut Effects) {
         let now = self.stores.clock.now();
         let Some(to) = self.get(name) else { return };
-        let events: Vec<_> = events.iter().map(|event| self.view(Arc::clone(event), to)).collect();
+        let events: Vec<_> = events.iter().map(|event| to.view_event(event)).collect();
         if let Some(integration) = self.all.get_mut(name) {
             for event in &events {
                 // The key of a group does not name its integration.

@@ -113,9 +113,9 @@ impl Integrations {
         self.deleted_with.retain(|_, save| *save > around.saves.durable);
         let (mut effects, mut wake) = (Effects::default(), None);
         let mut closed = Vec::new();
-        for Party { integrations, tenant, .. } in self.all.awake_mut() {
+        for Party { integrations, .. } in self.all.awake_mut() {
             for state in integrations.values_mut().filter(|state| state.closing.is_some()) {
-                let progress = state.advance_closing(around, tenant.as_ref());
+                let progress = state.advance_closing(around);
                 wake = sooner(wake, progress.wake);
                 if progress.has_listed_closes {
                     closed.push(state.integration.name().clone());
@@ -127,7 +127,7 @@ impl Integrations {
             self.offer_open(&name, around.ledger, &mut effects);
         }
         for former in &mut self.former {
-            let progress = former.advance_closing(around, self.all.pipeline_of(&former.integration));
+            let progress = former.advance_closing(around);
             wake = sooner(wake, progress.wake);
             effects.needs_save |= progress.has_listed_closes;
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
 use chrono::{DateTime, Utc};
-use tidegate_delivery::{Integration, TenantPipeline, sooner};
+use tidegate_delivery::{TenantPipeline, sooner};
 use tidegate_event::internal::{TENANT_LABEL, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
@@ -69,13 +69,8 @@ impl Party {
 impl Parties {
     /// Creates the parties of the tenants that have a saved state, without any integration yet.
     pub(super) fn new(saved: BTreeMap<TenantId, TenantPipeline>) -> Self {
-        let mut parties = Self::default();
-        for (id, pipeline) in saved {
-            // A rise must end its acknowledgement, even before its integrations have returned.
-            pipeline.issues().for_each(|issue| parties.follow(issue, &id));
-            parties.awake.insert(id, Party::of_tenant(pipeline));
-        }
-        parties
+        let awake = saved.into_iter().map(|(id, pipeline)| (id, Party::of_tenant(pipeline))).collect();
+        Self { awake, ..Self::default() }
     }
 
     pub(super) fn contains(&self, name: &Name) -> bool {
@@ -170,11 +165,6 @@ impl Parties {
 
     pub(super) fn tenant(&self, id: &TenantId) -> Option<&Party> {
         self.awake.get(id).or_else(|| self.resting.get(id)).map(Box::as_ref)
-    }
-
-    /// Returns the pipeline of the tenant of an isolated integration, which need not be present.
-    pub(super) fn pipeline_of(&self, integration: &Integration) -> Option<&TenantPipeline> {
-        self.tenant(&TenantPipeline::id(integration.subscription().isolated_tenant()?))?.tenant.as_ref()
     }
 
     /// Returns the tenant of an isolated integration.

@@ -137,14 +137,14 @@ impl Integrations {
         only: Option<EpisodeId>,
         ledger: &Ledger,
     ) -> Vec<(OpenAlert, EpisodeId)> {
-        let Some((state, party)) = self.all.get(name).zip(self.all.party_of(name)) else { return Vec::new() };
+        let Some(state) = self.all.get(name) else { return Vec::new() };
         let groups: BTreeMap<_, _> = state.pipeline.open_groups().map(|group| (&group.key, group)).collect();
         let if_open = |(mut alert, present): (OpenAlert, EpisodeId)| {
             let issue = ledger.find(&alert.key).or_else(|| groups.get(&alert.key).copied());
             // Another stream of a stopped service may continue the alert.
             let heir = || ledger.open().take_while(|_| alert.episode != present).find(|issue| issue.episode == present);
             let issue = issue.filter(|issue| issue.episode == present).or_else(heir)?;
-            alert.acknowledgement = party.view(issue).acknowledgement().cloned();
+            alert.acknowledgement = state.integration.view(issue).acknowledgement().cloned();
             Some((alert, present))
         };
         state.alerts.open_alerts(only).filter_map(if_open).collect()

@@ -1,20 +1,14 @@
-//! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
-//!
-//! The ledger emits an update when an acknowledgement is given, is taken back or expires, and drops it when the severity rises.
-//! So an acknowledgement needs no record of its own, and ends with its episode.
-//!
-//! A request for a group or the digest acknowledges the members that fire at that moment. An acknowledgement or a mute that
-//! comes from a destination covers only the members in the last event that the destination has accepted, unless they have
-//! become more severe.
+//! The requests to acknowledge issues, and their way into the ledger.
 
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::later;
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Name, Severity, time};
+use tidegate_event::{Acknowledgement, EpisodeId, Name, Severity, time};
 
 use super::Issues;
 use crate::engine::effects::Effects;
+use crate::engine::responses::Target;
 use crate::{RouterError, RouterErrorKind};
 
 /// A request to give an acknowledgement, or to take it back.
@@ -57,40 +51,25 @@ impl AcknowledgementChange {
 }
 
 impl Issues {
-    /// Changes the acknowledgement of `issues`. Removes those from the list that stay as they are.
+    /// Sets the acknowledgements of the `targets`, or with `None` ends them.
     pub(in crate::engine) fn acknowledge(
         &mut self,
-        issues: &mut Vec<IssueEvent>,
-        change: &AcknowledgementChange,
+        targets: &[Target],
+        given: Option<&Acknowledgement>,
+        now: DateTime<Utc>,
     ) -> Effects {
-        let now = self.clock.now();
         let mut effects = Effects::default();
-        let acknowledgement = match change {
-            AcknowledgementChange::Give(new) => {
-                issues.retain(|issue| issue.acknowledgement().is_none_or(|old| replaces(new, old)));
-                Some(self.with_default_end(new.clone(), now))
-            }
-            AcknowledgementChange::TakeBack(_) => {
-                issues.retain(|issue| issue.acknowledgement().is_some());
-                None
-            }
-        };
-        for issue in issues {
-            effects.events.extend(self.ledger.acknowledge(&issue.key, acknowledgement.clone(), now));
+        for Target { owner, issue } in targets {
+            effects.add_updates(self.ledger.acknowledge_as(owner, &issue.key, given.cloned(), now));
         }
         effects
     }
 
-    /// Gives issues the acknowledgement of their event `before`, because the change could not be saved.
-    pub(in crate::engine) fn restore_acknowledgements(&mut self, before: &[IssueEvent]) -> Effects {
-        let now = self.clock.now();
+    /// Gives the `targets` their former acknowledgements.
+    pub(in crate::engine) fn restore_acknowledgements(&mut self, targets: &[Target], now: DateTime<Utc>) -> Effects {
         let mut effects = Effects::default();
-        for before in before {
-            let Some(issue) = self.ledger.find_episode(&before.key, before.episode) else {
-                continue;
-            };
-            let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
-            effects.events.extend(self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now));
+        for Target { owner, issue } in targets {
+            effects.add_updates(self.ledger.restore_acknowledgement(owner, issue, now));
         }
         effects
     }
@@ -105,11 +84,4 @@ impl Issues {
             _ => acknowledgement,
         }
     }
-}
-
-/// Returns whether an acknowledgement has a new note or end. Otherwise the first one stays: a pager reports ours as its own.
-fn replaces(new: &Acknowledgement, old: &Acknowledgement) -> bool {
-    let has_new_note = !new.note.is_empty() && new.note != old.note;
-    let has_new_end = new.until.is_some() && new.until != old.until;
-    new.origin.is_none() && (has_new_note || has_new_end)
 }

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use tidegate_event::{IssueEvent, Name};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::StoreFault;
+use crate::engine::responses::Target;
 use crate::handle::MuteChange;
 use crate::{RouterError, RouterErrorKind};
 
@@ -27,10 +27,8 @@ pub(crate) type Reply = oneshot::Sender<Result<(), RouterError>>;
 pub(crate) enum Requested {
     /// It takes effect after the save.
     Mute(MuteChange),
-    /// With the previous events of its issues. The new ones are sent after the save, like all events.
-    Acknowledgement(Vec<IssueEvent>),
-    /// With the tenant, and the issues that it has newly acknowledged. The end of an acknowledgement is not undone.
-    TenantAcknowledgement(Name, Vec<IssueEvent>),
+    /// The new events are sent after the save, like all events.
+    Acknowledgement(Vec<Target>),
     /// It cannot be undone, because a closed episode never continues. Its events wait for a save that succeeds.
     Close,
 }
@@ -56,7 +54,7 @@ impl UnsavedRequests {
     pub(super) fn mute_changes(&self) -> impl Iterator<Item = &MuteChange> {
         self.0.iter().filter_map(|request| match &request.change {
             Requested::Mute(change) => Some(change),
-            Requested::Acknowledgement(_) | Requested::TenantAcknowledgement(..) | Requested::Close => None,
+            Requested::Acknowledgement(_) | Requested::Close => None,
         })
     }
 
@@ -73,7 +71,7 @@ impl UnsavedRequests {
         }
         let refuse = |UnsavedRequest { change, reply, .. }| {
             let consequence = match change {
-                Requested::Mute(_) | Requested::Acknowledgement(_) | Requested::TenantAcknowledgement(..) => MAY_APPLY,
+                Requested::Mute(_) | Requested::Acknowledgement(_) => MAY_APPLY,
                 Requested::Close => CLOSE_WAITS,
             };
             drop(reply.send(Err(not_saved(consequence, &fault.why))));

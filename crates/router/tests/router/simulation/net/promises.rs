@@ -1,7 +1,4 @@
 //! Promises that need no reference model.
-//!
-//! Where the router breaks one, the situation is a [`KnownFault`]. The test accepts the differences that this fault can cause,
-//! so it can hide another one. Its example must still fail, so the change that fixes it must also delete it.
 
 mod heartbeat;
 mod reloads;
@@ -21,47 +18,19 @@ use crate::simulation::search::{first_failing_seed, minimise};
 
 struct Promise {
     schedule: fn(&mut Random) -> Schedule,
-    violations: fn(&Schedule) -> Vec<Violation>,
-    known_faults: &'static [KnownFault],
-}
-
-/// A situation in which the router breaks a promise.
-struct KnownFault {
-    situation: &'static str,
-    example: fn() -> Schedule,
-}
-
-enum Violation {
-    Known(&'static KnownFault),
-    /// What was expected, and what has happened.
-    New(String),
+    /// Returns what was expected, and what has happened.
+    violation: fn(&Schedule) -> Option<String>,
 }
 
 impl Promise {
-    /// Panics if a random schedule breaks the promise in a new way, or if a known fault is fixed.
+    /// Panics if a random schedule breaks the promise.
     fn check(&self) {
-        for fault in self.known_faults {
-            let is_fault = |found: &Violation| matches!(found, Violation::Known(it) if it.situation == fault.situation);
-            let example = (fault.example)();
-            if let Some(text) = self.new_violation(&example) {
-                panic!("the example of a known fault fails in a new way\n{example}{text}");
-            }
-            let found = (self.violations)(&example);
-            assert!(found.iter().any(is_fault), "this fault is fixed, so delete it: {}", fault.situation);
-        }
         let schedule_of = |seed| (self.schedule)(&mut Random::seeded(seed));
-        let passes = |schedule: &Schedule| self.new_violation(schedule).is_none();
+        let passes = |schedule: &Schedule| (self.violation)(schedule).is_none();
         if let Some(seed) = first_failing_seed(seeds(3, 100), |seed| passes(&schedule_of(seed))) {
             let schedule = minimise(schedule_of(seed), passes);
-            panic!("seed {seed}\n{schedule}{}", self.new_violation(&schedule).unwrap_or_default());
+            panic!("seed {seed}\n{schedule}{}", (self.violation)(&schedule).unwrap_or_default());
         }
-    }
-
-    fn new_violation(&self, schedule: &Schedule) -> Option<String> {
-        (self.violations)(schedule).into_iter().find_map(|found| match found {
-            Violation::Known(_) => None,
-            Violation::New(text) => Some(text),
-        })
     }
 }
 

@@ -123,6 +123,7 @@ impl Sink for Service {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         self.latency.iter().for_each(RoundClock::nudge);
         let deliver = |delivery: &Delivery| {
+            assert!(issue_of(delivery).facts.memo().responses.is_none(), "a sink sees the responses of tenants");
             let (answer, outcome) = self.lock().respond(issue_of(delivery));
             self.journal.add(Fact::Call(self.index, Call { delivery: delivery.clone(), key: self.key, answer }));
             outcome

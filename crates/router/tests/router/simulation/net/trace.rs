@@ -1,6 +1,6 @@
 //! Writes everything that the sinks and the callers of the router can observe, so that two commits can be compared.
 //!
-//! Events are written as JSON, because `==` ignores the values that their keys carry.
+//! Events are written as JSON, with the values that only a delivery has.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -57,7 +57,6 @@ fn traces_have_each_situation() {
         "can_deliver false",
         "could not be saved",
         "only the operator",
-        "still starting",
     ];
     if !runs_all() {
         missing.truncate(3);

@@ -7,7 +7,7 @@ use tidegate_event::Severity::{Critical, Warning};
 use tidegate_sink::SinkErrorKind;
 
 use self::rule::Rule;
-use super::{Promise, Violation, outline};
+use super::{Promise, outline};
 use crate::simulation::net::journal::{Entry, Fact};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Restarts, Services};
@@ -18,7 +18,7 @@ use crate::simulation::net::schedule::{Destination, Gossip, Schedule, ServiceKin
 
 #[test]
 fn can_deliver_follows_from_the_calls_of_the_sink() {
-    Promise { schedule, violations, known_faults: &[] }.check();
+    Promise { schedule, violation }.check();
 }
 
 #[test]
@@ -43,8 +43,7 @@ fn can_deliver_follows_the_rule_in_rare_situations() {
         ("the end of an outage", chat, &[reject, backup, lag, outage, Wait(5), reject, Wait(5)]),
         ("a mute", chat, &[backup, outage, lag, Click(0, 0, Mute), reject, Click(0, 0, Acknowledge), Wait(22)]),
     ] {
-        let promise = Promise { schedule, violations, known_faults: &[] };
-        assert_eq!(promise.new_violation(&Schedule::new(&[destination], steps)), None, "{situation}");
+        assert_eq!(violation(&Schedule::new(&[destination], steps)), None, "{situation}");
     }
 }
 
@@ -55,7 +54,7 @@ fn schedule(random: &mut Random) -> Schedule {
     schedule
 }
 
-fn violations(schedule: &Schedule) -> Vec<Violation> {
+fn violation(schedule: &Schedule) -> Option<String> {
     let entries = play(&Schedule { gossip: Gossip::Missing, has_latency: true, ..schedule.clone() });
     let mut rule = Rule::default();
     let mut can_deliver = true;
@@ -70,8 +69,8 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
         }
         if can_deliver != rule.can_deliver() {
             let text = format!("can_deliver is {can_deliver} after round {}\n{}", round[0].round, outline(&entries));
-            return vec![Violation::New(text)];
+            return Some(text);
         }
     }
-    Vec::new()
+    None
 }

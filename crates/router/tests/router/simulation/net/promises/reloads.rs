@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_base::Random;
 
-use super::{Promise, Violation, outline};
+use super::{Promise, outline};
 use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, Fact, firing, kind};
 use crate::simulation::net::play::play;
@@ -20,7 +20,7 @@ use crate::simulation::search::pick;
 
 #[test]
 fn reload_moves_nothing_by_more_than_a_poll() {
-    Promise { schedule, violations, known_faults: &[] }.check();
+    Promise { schedule, violation }.check();
 }
 
 /// Something whose time a reload must keep. A number is the index of a destination.
@@ -119,7 +119,7 @@ fn schedule(random: &mut Random) -> Schedule {
     schedule
 }
 
-fn violations(schedule: &Schedule) -> Vec<Violation> {
+fn violation(schedule: &Schedule) -> Option<String> {
     let mut steady = schedule.clone();
     steady.steps.retain(|step| *step != Step::Reload);
     let [with, without] = [schedule, &steady].map(play);
@@ -138,9 +138,9 @@ fn violations(schedule: &Schedule) -> Vec<Violation> {
         }
     }
     // The later differences may follow from the first.
-    let Some((round, milestone, run)) = moved.into_iter().min() else { return Vec::new() };
+    let (round, milestone, run) = moved.into_iter().min()?;
     let runs = [&with, &without].map(|entries| outline(entries)).join("\n");
-    vec![Violation::New(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))]
+    Some(format!("only {run} reloads: {milestone:?} in round {round}\n{runs}"))
 }
 
 /// Returns whether a milestone belongs to a `sink-unavailable` that lasts at most one poll. Only a tick opens that issue, so a

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tidegate_base::Random;
 use tidegate_event::{IssueEvent, Notice};
 
-use super::{Promise, Violation, differences};
+use super::{Promise, differences};
 use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, calls, name};
 use crate::simulation::net::play::play;
@@ -18,7 +18,7 @@ use crate::simulation::net::schedule::{Destination, Gossip, Response, Schedule, 
 
 #[test]
 fn pager_receives_the_same_requests_with_and_without_remarks() {
-    Promise { schedule, violations, known_faults: &[] }.check();
+    Promise { schedule, violation }.check();
 }
 
 #[test]
@@ -34,8 +34,7 @@ fn remarks_change_nothing_in_rare_situations() {
         ("a line that waits for its update", &[crash, Wait(1), crash, Wait(1), acknowledge]),
     ] {
         for kind in [ServiceKind::Pager, ServiceKind::Email] {
-            let promise = Promise { schedule, violations, known_faults: &[] };
-            assert_eq!(promise.new_violation(&Schedule::new(&[Destination::new(kind)], steps)), None, "{situation}");
+            assert_eq!(violation(&Schedule::new(&[Destination::new(kind)], steps)), None, "{situation}");
         }
     }
 }
@@ -55,17 +54,16 @@ fn schedule(random: &mut Random) -> Schedule {
     schedule
 }
 
-fn violations(schedule: &Schedule) -> Vec<Violation> {
+fn violation(schedule: &Schedule) -> Option<String> {
     let runs = [Gossip::ForRemarks, Gossip::Missing].map(|gossip| play(&Schedule { gossip, ..schedule.clone() }));
-    let mut violations = Vec::new();
     for (index, _) in schedule.destinations.iter().enumerate().filter(|(_, it)| it.kind != ServiceKind::Chat) {
         let [with, without] = runs.each_ref().map(|entries| requests(entries, index));
         let differences = differences(&with, &without);
         if !differences.is_empty() {
-            violations.push(Violation::New(format!("with | without remarks: {differences:#?}")));
+            return Some(format!("with | without remarks: {differences:#?}"));
         }
     }
-    violations
+    None
 }
 
 /// Returns the requests of a destination, by their alert and their number.
