@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::addressee::Addressee;
 use crate::circumstances::Circumstances;
+use crate::issue_json::is_default;
 use crate::onset::Onset;
 use crate::problem::WorstState;
 use crate::remarks::{PagerText, Remark};
-use crate::responses::Responses;
+use crate::responses::{GivenFor, Responses};
 use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
@@ -73,6 +74,9 @@ pub struct Memo {
     /// The milliseconds since the last update, in an event that does not count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since_update: Option<i64>,
+    /// What the operator's acknowledgement was given for.
+    #[serde(skip_serializing_if = "is_default")]
+    pub given_for: GivenFor,
     /// `None` if no tenant has responded, and in each event that a sink receives.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub responses: Option<Arc<Responses>>,
@@ -81,9 +85,15 @@ pub struct Memo {
 impl Memo {
     /// Returns whether a JSON text has the name of any field.
     pub fn may_be_in(json: &str) -> bool {
-        [r#""reported":"#, r#""onset":"#, r#""pager":"#, r#""since_update":"#, r#""responses":"#]
-            .iter()
-            .any(|field| json.contains(field))
+        const FIELDS: [&str; 6] = [
+            r#""reported":"#,
+            r#""onset":"#,
+            r#""pager":"#,
+            r#""since_update":"#,
+            r#""given_for":"#,
+            r#""responses":"#,
+        ];
+        FIELDS.iter().any(|field| json.contains(field))
     }
 
     /// Returns the part that is needed after the close, for a delivery.

@@ -25,7 +25,7 @@ pub use crate::plain::{full, to_plain};
 pub use crate::problem::{ProblemTimes, WorstState, magnitude, map_times, set_times};
 pub use crate::remarks::{Comeback, PagerText, Remark};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
-pub use crate::responses::Owner;
+pub use crate::responses::{Given, GivenFor, Owner};
 pub use crate::sample::Audience;
 pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};

@@ -245,6 +245,6 @@ impl<'de> Deserialize<'de> for IssueEvent {
     }
 }
 
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }

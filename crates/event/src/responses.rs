@@ -13,7 +13,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::internal::advance_time;
-use crate::{Acknowledgement, IssueEvent, Name};
+use crate::issue_json::is_default;
+use crate::{Acknowledgement, EpisodeId, IssueEvent, Name};
 
 /// The people whose integrations escalate together, and share their acknowledgements.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +26,22 @@ pub enum Owner {
     Tenant(Name),
 }
 
+/// What a person has acknowledged.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GivenFor {
+    /// Versions up to 0.1.7 did not record it.
+    #[default]
+    Unknown,
+    /// The issue itself, alone or in a selection.
+    Issue,
+    /// The group with this episode.
+    Group(EpisodeId),
+}
+
+/// An acknowledgement, and what it was given for.
+pub type Given = (Acknowledgement, GivenFor);
+
 /// The responses of the tenants, by their IDs.
 pub(crate) type Responses = BTreeMap<Name, Response>;
 
@@ -34,6 +51,9 @@ pub struct Response {
     /// The acknowledgement in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acknowledgement: Option<Acknowledgement>,
+    /// What it was given for.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub given_for: GivenFor,
     /// The number of events that they have caused.
     pub events: u32,
     /// The sequence number of the issue at the last one.
@@ -61,10 +81,24 @@ impl IssueEvent {
             .filter_map(|(owner, given)| Some((owner, given?)))
     }
 
+    /// Like [`acknowledgement_of`](Self::acknowledgement_of), with what it was given for.
+    pub fn given_by(&self, owner: &Owner) -> Option<Given> {
+        let given_for = match owner {
+            Owner::Operator => self.facts.memo().given_for,
+            Owner::Tenant(id) => self.facts.memo().responses.as_ref()?.get(id)?.given_for,
+        };
+        Some((self.acknowledgement_of(owner)?.clone(), given_for))
+    }
+
     /// Changes the acknowledgement of an owner within this event.
-    pub fn with_acknowledgement_of(mut self, owner: &Owner, given: Option<Acknowledgement>) -> Self {
-        let Owner::Tenant(id) = owner else { return self.with_acknowledgement(given) };
-        self.response_mut(id).acknowledgement = given;
+    pub fn with_given(mut self, owner: &Owner, given: Option<Given>) -> Self {
+        let (acknowledgement, given_for) = given.unzip();
+        let Owner::Tenant(id) = owner else {
+            self.facts.memo_mut().given_for = given_for.unwrap_or_default();
+            return self.with_acknowledgement(acknowledgement);
+        };
+        let response = self.response_mut(id);
+        (response.acknowledgement, response.given_for) = (acknowledgement, given_for.unwrap_or_default());
         self
     }
 
@@ -89,7 +123,7 @@ impl IssueEvent {
         let mut view = self.clone();
         view.facts.memo_mut().responses = None;
         if let Owner::Tenant(id) = owner
-            && let Some(Response { acknowledgement, events, sequence, delay }) = responses.get(id)
+            && let Some(Response { acknowledgement, events, sequence, delay, .. }) = responses.get(id)
         {
             view.add_events(*events, *sequence, *delay);
             view = view.with_acknowledgement(self.acknowledgement().or(acknowledgement.as_ref()).cloned());

@@ -576,6 +576,16 @@ describe("a live update", () => {
     await page.getByRole("link", { name: "Unacknowledged 2" }).waitFor();
   });
 
+  visit("keeps the input when someone else acknowledges", async (page, name) => {
+    const target = await queue(name);
+    await page.goto(url + target.path);
+    await page.getByLabel("Note").fill(NOTE.note);
+    await acknowledged(target);
+    await page.locator("p.acknowledged").waitFor();
+    await assertInput(page, { note: NOTE.note });
+    assert.equal(await page.getByRole("button", { name: "Take back" }).count(), 0);
+  });
+
   visit("keeps the input when the issue closes", async (page, name) => {
     const target = await queue(name);
     await page.goto(url + target.path);

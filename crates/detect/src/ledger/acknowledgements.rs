@@ -4,7 +4,7 @@
 //! severity, or when its time is over.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::Owner;
+use tidegate_event::internal::{Given, GivenFor, Owner};
 use tidegate_event::{Acknowledgement, IssueEvent, IssueKey, Severity, time};
 
 use super::Ledger;
@@ -27,7 +27,8 @@ impl Ledger {
         acknowledgement: Option<Acknowledgement>,
         at: DateTime<Utc>,
     ) -> Option<IssueEvent> {
-        Some(self.acknowledge_as(&Owner::Operator, key, acknowledgement, at)?.event)
+        let given = acknowledgement.map(|acknowledgement| (acknowledgement, GivenFor::Issue));
+        Some(self.acknowledge_as(&Owner::Operator, key, given, at)?.event)
     }
 
     /// Like [`acknowledge`](Self::acknowledge), for any owner.
@@ -36,11 +37,12 @@ impl Ledger {
         &mut self,
         owner: &Owner,
         key: &IssueKey,
-        given: Option<Acknowledgement>,
+        given: Option<Given>,
         at: DateTime<Utc>,
     ) -> Option<Update> {
-        let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement_of(owner) != given.as_ref())?;
-        entry.last = entry.last.clone().with_acknowledgement_of(owner, given).after_response(owner, at);
+        let new = given.as_ref().map(|(acknowledgement, _)| acknowledgement);
+        let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement_of(owner) != new)?;
+        entry.last = entry.last.clone().with_given(owner, given).after_response(owner, at);
         // A delayed update keeps its time.
         entry.last.facts.memo_mut().since_update = Some((entry.last.at - entry.emitted_at).num_milliseconds());
         entry.clock_steps.remove(owner);
@@ -54,7 +56,7 @@ impl Ledger {
     #[doc(hidden)]
     pub fn restore_acknowledgement(&mut self, owner: &Owner, before: &IssueEvent, at: DateTime<Utc>) -> Option<Update> {
         let before = with_severity(before.clone(), self.find_episode(&before.key, before.episode)?.severity);
-        self.acknowledge_as(owner, &before.key, before.acknowledgement_of(owner).cloned(), at)
+        self.acknowledge_as(owner, &before.key, before.given_by(owner), at)
     }
 
     /// Ends the acknowledgements whose time is over. That waits while the problem is gone, because a pager would open a new incident.
@@ -78,9 +80,9 @@ impl Entry {
     /// In an update, the corrected date would look like a new acknowledgement.
     pub(super) fn correct_acknowledgements(&self, mut close: IssueEvent) -> IssueEvent {
         for (owner, step) in &self.clock_steps {
-            if let Some(mut given) = close.acknowledgement_of(owner).cloned() {
+            if let Some((mut given, given_for)) = close.given_by(owner) {
                 given.at = time::truncate(given.at + *step);
-                close = close.with_acknowledgement_of(owner, Some(given));
+                close = close.with_given(owner, Some((given, given_for)));
             }
         }
         close
@@ -91,7 +93,7 @@ impl Entry {
 pub(super) fn with_severity(mut issue: IssueEvent, severity: Severity) -> IssueEvent {
     if std::mem::replace(&mut issue.severity, severity) < severity {
         let owners: Vec<Owner> = issue.acknowledgements().map(|(owner, _)| owner).collect();
-        issue = owners.iter().fold(issue, |issue, owner| issue.with_acknowledgement_of(owner, None));
+        issue = owners.iter().fold(issue, |issue, owner| issue.with_given(owner, None));
     }
     issue
 }

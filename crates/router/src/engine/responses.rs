@@ -5,16 +5,17 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{TenantPipeline, with_listed};
-use tidegate_event::internal::Owner;
-use tidegate_event::{Acknowledgement, IssueEvent, Name};
+use tidegate_event::internal::{GivenFor, Owner};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Name};
 
-use super::effects::Effects;
 use super::issues::{AcknowledgementChange, Episodes};
 use super::storage::{ACKNOWLEDGEMENT_STAYS, Requested};
 use super::{Engine, services};
 use crate::{RouterError, RouterErrorKind};
 
 const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
+const ONE_BY_ONE: &str =
+    "these alerts were not acknowledged as a group; take them back one by one, or with `ack --undo --all`";
 
 /// The acknowledgement of one owner for one issue, before a request changes it.
 pub(crate) struct Target {
@@ -32,13 +33,19 @@ impl Engine {
     ) -> Result<Requested, RouterError> {
         let (owner, now) = (TenantPipeline::owner(tenant), self.clocks.machine.now());
         let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
+        let group = self.integrations.group_of(episodes);
+        let named = match (episodes, group) {
+            (Episodes::One(..), None) => issues.first().map(|issue| issue.episode),
+            _ => None,
+        };
         let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.party(&owner));
         change.validate(now)?;
         let (targets, given) = match change {
             AcknowledgementChange::Give(new) => {
-                (to_give(issues, &owner, new), Some(self.issues.with_default_end(new.clone(), now)))
+                let given_for = group.map_or(GivenFor::Issue, GivenFor::Group);
+                (to_give(issues, named, &owner, new), Some((self.issues.with_default_end(new.clone(), now), given_for)))
             }
-            AcknowledgementChange::TakeBack(_) => (to_take_back(&issues, &owner)?, None),
+            AcknowledgementChange::TakeBack(_) => (to_take_back(&issues, group, &owner)?, None),
         };
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
         let mut effects = self.issues.acknowledge(&targets, given.as_ref(), now);
@@ -51,7 +58,7 @@ impl Engine {
 
     /// Undoes a request that could not be saved.
     pub(super) fn restore_acknowledgements(&mut self, targets: &[Target], now: DateTime<Utc>) {
-        let mut effects: Effects = self.issues.restore_acknowledgements(targets, now);
+        let mut effects = self.issues.restore_acknowledgements(targets, now);
         effects.changes.extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
         self.apply(effects);
     }
@@ -71,9 +78,12 @@ impl Engine {
     }
 }
 
-/// Returns the acknowledgements that a `new` one sets or replaces.
-fn to_give(issues: Vec<IssueEvent>, owner: &Owner, new: &Acknowledgement) -> Vec<Target> {
-    let applies = |issue: &IssueEvent| issue.seen_by(owner).acknowledgement().is_none_or(|old| replaces(new, old));
+/// Returns the acknowledgements that a `new` one sets or replaces. It replaces another person's only on the issue that is `named`.
+fn to_give(issues: Vec<IssueEvent>, named: Option<EpisodeId>, owner: &Owner, new: &Acknowledgement) -> Vec<Target> {
+    let applies = |issue: &IssueEvent| {
+        let may_replace = |old: &Acknowledgement| named == Some(issue.episode) || old.author == new.author;
+        issue.seen_by(owner).acknowledgement().is_none_or(|old| may_replace(old) && replaces(new, old))
+    };
     issues.into_iter().filter(applies).map(|issue| Target { owner: owner.clone(), issue }).collect()
 }
 
@@ -85,7 +95,7 @@ fn replaces(new: &Acknowledgement, old: &Acknowledgement) -> bool {
 }
 
 /// Returns the acknowledgements that end. The operator can end those of everyone, and a tenant only its own.
-fn to_take_back(issues: &[IssueEvent], by: &Owner) -> Result<Vec<Target>, RouterError> {
+fn to_take_back(issues: &[IssueEvent], group: Option<EpisodeId>, by: &Owner) -> Result<Vec<Target>, RouterError> {
     let is_operator = *by == Owner::Operator;
     if !is_operator && issues.iter().all(|issue| issue.acknowledgement().is_some()) {
         return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_OPERATOR));
@@ -95,7 +105,30 @@ fn to_take_back(issues: &[IssueEvent], by: &Owner) -> Result<Vec<Target>, Router
         let owners = issue.acknowledgements().map(|(owner, _)| owner).filter(|owner| is_operator || owner == by);
         targets.extend(owners.map(|owner| Target { owner, issue: issue.clone() }));
     }
+    if let Some(group) = group {
+        let is_acknowledged = issues.iter().all(|issue| issue.seen_by(by).acknowledgement().is_some());
+        targets = given_for_group(targets, group, is_acknowledged)?;
+    }
     // The operator's event comes last, so that a tenant does not see its own acknowledgement in it.
     targets.sort_by_key(|target| target.owner == Owner::Operator);
     Ok(targets)
+}
+
+/// Selects the acknowledgements that a group has given, and those from before the upgrade. `is_acknowledged`: each member has one.
+///
+/// A chat and a pager have separate groups for the same alerts. So a group that has given none ends those of the group that it shows.
+fn given_for_group(mut all: Vec<Target>, group: EpisodeId, is_acknowledged: bool) -> Result<Vec<Target>, RouterError> {
+    let given = |target: &Target| target.issue.given_by(&target.owner);
+    let is_for = |target: &Target, kinds: &[GivenFor]| given(target).is_some_and(|(_, it)| kinds.contains(&it));
+    let own: Vec<_> =
+        all.extract_if(.., |target| is_for(target, &[GivenFor::Group(group), GivenFor::Unknown])).collect();
+    if !own.is_empty() || !is_acknowledged {
+        return Ok(own);
+    }
+    match all.iter().filter_map(given).max_by_key(|(acknowledgement, _)| acknowledgement.at) {
+        Some((_, shown @ GivenFor::Group(_))) => {
+            Ok(all.into_iter().filter(|target| is_for(target, &[shown])).collect())
+        }
+        _ => Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, ONE_BY_ONE)),
+    }
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{TenantPipeline, listed_streams};
-use tidegate_event::internal::{Owner, stated};
-use tidegate_event::{Acknowledgement, IssueEvent, Name};
+use tidegate_event::internal::{Given, Owner, stated};
+use tidegate_event::{IssueEvent, Name};
 
 use super::Engine;
 use super::responses::Target;
@@ -33,20 +33,19 @@ impl Engine {
             self.integrations.set_mutes(self.mutes.active().to_vec(), self.issues.ledger());
         }
         for (target, given) in listed {
-            let given = self.issues.with_default_end(given, now);
             self.step(|engine| engine.issues.acknowledge(&[target], Some(&given), now));
         }
     }
 
     /// Returns the stalled streams that an acknowledged alert lists, each with that acknowledgement.
-    fn unacknowledged_streams(&self, streams: &[&IssueEvent], now: DateTime<Utc>) -> Vec<(Target, Acknowledgement)> {
+    fn unacknowledged_streams(&self, streams: &[&IssueEvent], now: DateTime<Utc>) -> Vec<(Target, Given)> {
         let stalled = || streams.iter().copied().filter(|issue| !issue.waits_to_close());
         let owners: BTreeSet<Owner> =
             stalled().flat_map(IssueEvent::acknowledgements).map(|(owner, _)| owner).collect();
         let mut listed = Vec::new();
         for owner in owners {
             let given = |issue: &IssueEvent| {
-                issue.acknowledgement_of(&owner).filter(|given| given.until.is_none_or(|end| now < end)).cloned()
+                issue.given_by(&owner).filter(|(given, _)| given.until.is_none_or(|end| now < end))
             };
             let handled = stalled().filter(|issue| given(issue).is_some());
             let others = stalled().filter(|issue| issue.seen_by(&owner).acknowledgement().is_none());

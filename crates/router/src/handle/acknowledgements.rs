@@ -22,6 +22,7 @@ impl Handle {
     ///
     /// Reminders and escalation stop until the severity rises or the acknowledgement ends. The author is cut to 100
     /// characters, the note to 500. An earlier acknowledgement stays, unless this one has no origin and a new note or end.
+    /// For a group, those of other authors always stay.
     /// With an origin, it covers the members in the last event of the group that the destination has accepted, also held ones,
     /// unless they have become more severe. A single issue that is more severe than there is refused.
     ///
@@ -56,7 +57,8 @@ impl Handle {
         self.ask(|reply| Request::Members(group, reply)).await
     }
 
-    /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity.
+    /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity. The
+    /// acknowledgements of other authors stay. `group`: the episode of the group that the person has acknowledged, if it is one.
     ///
     /// # Errors
     /// When the acknowledgement is invalid or the store fails, as for [`acknowledge`](Self::acknowledge).
@@ -64,17 +66,20 @@ impl Handle {
     pub async fn acknowledge_all(
         &self,
         episodes: BTreeMap<EpisodeId, Severity>,
+        group: Option<EpisodeId>,
         acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
-        self.give(Episodes::Many(episodes), acknowledgement).await
+        self.give(Episodes::Many(episodes, group), acknowledgement).await
     }
 
     /// Takes back the acknowledgement of an issue or a group, if it has one. Returns once that is durable.
     ///
-    /// The alert notifies people again, and escalations that are overdue are sent at once.
+    /// The alert notifies people again, and escalations that are overdue are sent at once. For a group, the members that were
+    /// acknowledged on their own stay so.
     ///
     /// # Errors
-    /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
+    /// When that applies to all members ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the episode
+    /// is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
     pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
         self.take_back(Episodes::One(episode, Severity::Critical), &author.into()).await
     }
@@ -89,7 +94,7 @@ impl Handle {
         episodes: BTreeMap<EpisodeId, Severity>,
         author: &str,
     ) -> Result<(), RouterError> {
-        self.take_back(Episodes::Many(episodes), author).await
+        self.take_back(Episodes::Many(episodes, None), author).await
     }
 
     async fn give(&self, episodes: Episodes, acknowledgement: Acknowledgement) -> Result<(), RouterError> {

@@ -28,7 +28,7 @@ impl Handle {
     #[doc(hidden)]
     pub async fn close_all_stale(&self, episodes: &[EpisodeId], author: &str) -> Result<(), RouterError> {
         let episodes = episodes.iter().map(|episode| (*episode, Severity::Critical)).collect();
-        self.request_close(Episodes::Many(episodes), author).await
+        self.request_close(Episodes::Many(episodes, None), author).await
     }
 
     async fn request_close(&self, episodes: Episodes, author: &str) -> Result<(), RouterError> {

@@ -27,6 +27,7 @@ mod feed;
 mod format_1;
 mod former_pagers;
 mod group_recipients;
+mod group_responses;
 mod handle;
 mod handovers;
 mod intake;

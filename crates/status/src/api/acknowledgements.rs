@@ -44,15 +44,16 @@ pub(crate) async fn add_up_to(
     monitor.acknowledge(monitor.handle.acknowledge_up_to(parse(episode)?, seen, request.build(monitor.now())?)).await
 }
 
-/// Acknowledges those of the episodes that are still open, and at most as severe as given.
+/// Acknowledges those of the episodes that are still open, and at most as severe as given. They are a selection, or members of `group`.
 pub(crate) async fn add_all(
     monitor: &Monitor,
     episodes: &[(EpisodeId, Severity)],
+    group: Option<EpisodeId>,
     request: Request,
 ) -> Result<(), Refusal> {
     let acknowledgement = request.build(monitor.now())?;
     for (index, batch) in episodes.chunks(Handle::ACKNOWLEDGEMENT_BATCH).enumerate() {
-        let call = monitor.handle.acknowledge_all(batch.iter().copied().collect(), acknowledgement.clone());
+        let call = monitor.handle.acknowledge_all(batch.iter().copied().collect(), group, acknowledgement.clone());
         monitor.acknowledge(call).await.map_err(|mut refusal| {
             let count = index * Handle::ACKNOWLEDGEMENT_BATCH;
             let done = format!("{count} of {} issues were acknowledged before this error", episodes.len());
@@ -81,19 +82,6 @@ pub(crate) fn end(now: DateTime<Utc>, duration: &str, advice: &str) -> Result<Da
 
 pub(crate) async fn take_back(monitor: &Monitor, episode: &str, name: &str) -> Result<(), Refusal> {
     monitor.acknowledge(monitor.handle.unacknowledge(parse(episode)?, author(Some(name))?)).await
-}
-
-/// Takes back the acknowledgements of the episodes that [`add_all`] would select.
-pub(crate) async fn take_back_all(
-    monitor: &Monitor,
-    episodes: &[(EpisodeId, Severity)],
-    name: &str,
-) -> Result<(), Refusal> {
-    let author = author(Some(name))?;
-    for batch in episodes.chunks(Handle::ACKNOWLEDGEMENT_BATCH) {
-        monitor.acknowledge(monitor.handle.unacknowledge_all(batch.iter().copied().collect(), &author)).await?;
-    }
-    Ok(())
 }
 
 pub(crate) async fn close(monitor: &Monitor, episode: &str, request: CloseRequest) -> Result<(), Refusal> {

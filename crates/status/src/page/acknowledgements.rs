@@ -19,8 +19,8 @@ pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, Extension(fo
     match (form.get("undo"), form.get("episodes"), form.get("severity")) {
         (Some(_), Some(_), _) => {
             let seen = Seen::read(&monitor, &form).await?;
-            acknowledgements::take_back_all(&monitor, &seen.0, author).await?;
             seen.compare(&monitor, Action::Acknowledge).await?.check_open("take back")?;
+            acknowledgements::take_back(&monitor, &episode, author).await?;
         }
         (Some(_), None, _) => acknowledgements::take_back(&monitor, &episode, author).await?,
         (None, Some(_), _) => {

@@ -152,6 +152,11 @@ impl Scope {
         self.only.as_ref().map_or_else(|| self.query.link(), |id| self.query.link_to_action(id))
     }
 
+    /// Returns the group that it selects without a further filter.
+    fn whole_group(&self) -> Option<EpisodeId> {
+        self.query.group.filter(|group| self.link() == Query::of_group(*group).link())
+    }
+
     /// Returns the path of the list.
     fn list(&self) -> String {
         format!("/{}", self.query.link())
@@ -195,7 +200,7 @@ impl Seen {
     ) -> Result<Option<Response>, Refusal> {
         let text = |name| Some(form.text(name).to_owned());
         let request = acknowledgements::Request { author: text("author"), note: text("note"), duration: None };
-        acknowledgements::add_all(monitor, &self.0, request).await?;
+        acknowledgements::add_all(monitor, &self.0, scope.whole_group(), request).await?;
         let comparison = self.compare(monitor, Action::Acknowledge).await?;
         comparison.check_open("acknowledge")?;
         Ok(comparison.show_risen(monitor, scope, form))

@@ -76,7 +76,11 @@ pub(super) async fn to_change(
 }
 
 /// Requires that one issue or group was found, or with `all` at least one. An exact ID or kind wins over a part of a text.
-fn confirm<'a>(mut found: Vec<&'a IssueEvent>, words: &str, all: bool) -> Result<Vec<&'a IssueEvent>, String> {
+pub(super) fn confirm<'a>(
+    mut found: Vec<&'a IssueEvent>,
+    words: &str,
+    all: bool,
+) -> Result<Vec<&'a IssueEvent>, String> {
     if !all {
         prefer(&mut found, |issue| issue.key.id() == words || **issue.key.kind() == *words);
     }

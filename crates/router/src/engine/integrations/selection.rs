@@ -26,11 +26,19 @@ impl Integrations {
                 let context = format!("nothing was acknowledged: {rise}");
                 Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context))
             }
-            Episodes::Many(seen) => {
+            Episodes::Many(seen, _) => {
                 let applies =
                     |issue: &&IssueEvent| seen.get(&issue.episode).is_some_and(|seen| issue.severity <= *seen);
                 Ok(ledger.open().filter(applies).cloned().collect())
             }
+        }
+    }
+
+    /// Returns the group that a request is about; `None` for an issue or a selection.
+    pub(in crate::engine) fn group_of(&self, episodes: &Episodes) -> Option<EpisodeId> {
+        match *episodes {
+            Episodes::One(episode, _) => self.is_open_group(episode).then_some(episode),
+            Episodes::Many(_, group) => group,
         }
     }
 

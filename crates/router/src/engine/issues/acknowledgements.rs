@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::later;
+use tidegate_event::internal::Given;
 use tidegate_event::{Acknowledgement, EpisodeId, Name, Severity, time};
 
 use super::Issues;
@@ -25,7 +26,8 @@ pub(crate) enum Episodes {
     /// An issue or a group. It must be open, and at most this severe.
     One(EpisodeId, Severity),
     /// Issues, each with its highest severity. Groups, closed episodes and more severe ones are skipped.
-    Many(BTreeMap<EpisodeId, Severity>),
+    /// They are a selection, or members of the group with this episode.
+    Many(BTreeMap<EpisodeId, Severity>, Option<EpisodeId>),
 }
 
 impl AcknowledgementChange {
@@ -55,7 +57,7 @@ impl Issues {
     pub(in crate::engine) fn acknowledge(
         &mut self,
         targets: &[Target],
-        given: Option<&Acknowledgement>,
+        given: Option<&Given>,
         now: DateTime<Utc>,
     ) -> Effects {
         let mut effects = Effects::default();
