@@ -17,9 +17,9 @@ pub(crate) use self::report::{Phase, Report, reported};
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::kinds::title;
-use crate::lenders::Lenders;
+use crate::kurrentdb::lenders::Lenders;
+use crate::kurrentdb::safeguard;
 use crate::remedy::with_period;
-use crate::safeguard;
 
 /// The end of the cause of an unstable issue.
 pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";

@@ -6,9 +6,9 @@ use tidegate_event::fleet;
 use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX, system};
 use tidegate_event::{ClusterState, Labels, Name, Presence, Resource, Sample, SampleKind, Severity};
 
-use crate::consumer_reading::{ConsumerFigure, ConsumerReading};
 use crate::kinds::FigureInput;
 use crate::kinds::metrics::CONSUMER_LAG;
+use crate::kurrentdb::consumer_reading::{ConsumerFigure, ConsumerReading};
 
 /// The most nodes whose last value is kept.
 const MAX_SUBJECTS: usize = fleet::MAX_PARTS;

@@ -7,14 +7,8 @@ use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, S
 pub use crate::by_cluster::ByCluster;
 pub use crate::cadence::Cadence;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
-pub use crate::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
 use crate::compose::GONE;
 pub use crate::compose::UNSTABLE;
-pub use crate::consensus::{Impact, LINK_PAUSE, SetupWarning};
-pub use crate::consumer_reading::{
-    Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, Exposure, GroupDetails, MIN_CHECKPOINT,
-    ProjectionReading, SubscriptionReading, Unlinked,
-};
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::disk_full::CHUNK;
 pub use crate::essentials::Essentials;
@@ -22,16 +16,22 @@ pub use crate::inputs::markers;
 pub use crate::invocation::Invocation;
 pub use crate::kinds::metrics::*;
 pub use crate::kinds::payloads::{Advice, Deployment, Lifetime, Restarts};
-pub use crate::lagging::{LagIncident, LagNote};
+pub use crate::kurrentdb::cluster::{ClusterHistory, LEADER_PROOF, cluster_state};
+pub use crate::kurrentdb::consensus::{Impact, LINK_PAUSE, SetupWarning};
+pub use crate::kurrentdb::consumer_reading::{
+    Backlog, Checkpoints, ConsumerFigure, ConsumerReading, Details, Exposure, GroupDetails, MIN_CHECKPOINT,
+    ProjectionReading, SubscriptionReading, Unlinked,
+};
+pub use crate::kurrentdb::lagging::{LagIncident, LagNote};
+pub use crate::kurrentdb::log::{LINES, StateSize};
+pub use crate::kurrentdb::stalled::{SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::ledger::acknowledgements::Update;
 pub use crate::ledger::timers::LedgerTimers;
-pub use crate::log::{LINES, StateSize};
 pub use crate::machine::{Fallback, Heap, Selected, ServerFigures, ServerMemory, Usage};
 pub use crate::not_measured::{COVERAGE_LOST, NotMeasured};
 pub use crate::pod::writer;
 pub use crate::remedy::{OUT_OF_MEMORY, SCAVENGE_NEEDS, SCAVENGE_ROOM, shell_word};
 pub use crate::sequence::{Sequence, Span};
-pub use crate::stalled::{SUBSYSTEM_PART, omit_stalled_streams};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
@@ -40,7 +40,7 @@ use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 
 /// The advice for clusters in which the start of a node can erase events or end the writes.
 pub mod safeguard {
-    pub use crate::safeguard::{for_copies, for_members, has_changed, leader_without_follower};
+    pub use crate::kurrentdb::safeguard::{for_copies, for_members, has_changed, leader_without_follower};
 }
 
 /// The cause with which the issues of a cluster close when the source follows another one.

@@ -64,17 +64,13 @@
 mod by_cluster;
 mod cadence;
 mod clock;
-mod cluster;
 mod common;
 mod compose;
-mod consensus;
-mod consumer_reading;
 mod coverage;
 mod detector;
 mod disk_full;
 mod error;
 mod essentials;
-mod events_lost;
 mod figure;
 mod inputs;
 #[doc(hidden)]
@@ -82,27 +78,18 @@ pub mod internal;
 mod invocation;
 #[doc(hidden)]
 pub mod kinds;
-mod lagging;
-mod leadership;
-mod leak;
+mod kurrentdb;
 mod ledger;
-mod lenders;
 mod list;
-mod log;
 mod machine;
 mod not_measured;
 mod pair;
 mod pod;
 mod remedy;
-mod replication;
 mod resources;
-mod safeguard;
 mod scope;
 mod sequence;
-mod skipped;
-mod stalled;
 mod standard;
-mod start;
 mod status;
 #[cfg(test)]
 mod test_util;
@@ -111,27 +98,27 @@ mod tracker;
 mod uncovered;
 mod variation;
 
-pub use cluster::{ClusterRound, ClusterRounds};
-pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 pub use coverage::{Coverage, CoverageLine, CoverageState};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};
-pub use events_lost::EventsLost;
 pub use inputs::Inputs;
-pub use lagging::{ConsumerLagging, ConsumerLaggingBuilder, Lag, LagReading};
-pub use leadership::{UnstableLeadership, UnstableLeadershipBuilder};
-pub use leak::{ClientLeak, ClientLeakBuilder};
-pub use ledger::Ledger;
-pub use log::{
+pub use kurrentdb::cluster::{ClusterRound, ClusterRounds};
+pub use kurrentdb::consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
+pub use kurrentdb::events_lost::EventsLost;
+pub use kurrentdb::lagging::{ConsumerLagging, ConsumerLaggingBuilder, Lag, LagReading};
+pub use kurrentdb::leadership::{UnstableLeadership, UnstableLeadershipBuilder};
+pub use kurrentdb::leak::{ClientLeak, ClientLeakBuilder};
+pub use kurrentdb::log::{
     LogTruncation, LogTruncationBuilder, NodeFatal, NodeFatalBuilder, PluginFailure, ScavengeFailed, StorageErrors,
     StorageErrorsBuilder,
 };
+pub use kurrentdb::replication::{ReplicationLag, ReplicationLagBuilder};
+pub use kurrentdb::skipped::SubscriptionSkipped;
+pub use kurrentdb::stalled::{Stalled, StalledBuilder};
+pub use ledger::Ledger;
 #[doc(hidden)]
 pub use machine::Ratios;
-pub use replication::{ReplicationLag, ReplicationLagBuilder};
-pub use skipped::SubscriptionSkipped;
-pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
 pub use status::{BlindSpot, PendingIssue, RuleStatus, SeriesState, SeriesStatus};
 pub use threshold::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};

@@ -24,7 +24,7 @@ use crate::internal::ServerFigures;
 use crate::kinds::metrics::{
     METRICS_MISSING, METRICS_MISSING_REASON, TARGET_FAILING, TARGET_FAILING_REASON, VolumeFault,
 };
-use crate::log::is_from_database;
+use crate::kurrentdb::log::is_from_database;
 use crate::{ClusterConsensus, ClusterRound};
 
 const VOLUMES: Need = Need::Machine(Machine::Volumes);

@@ -9,7 +9,7 @@ use tidegate_event::{Name, Resource, Sample};
 use super::Trend;
 use super::metrics::CONSUMER_COUNT;
 use crate::by_cluster::ByCluster;
-use crate::consumer_reading::{Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT};
+use crate::kurrentdb::consumer_reading::{Backlog, ConsumerFigure, ConsumerReading, MIN_CHECKPOINT};
 use crate::{LagReading, list};
 
 /// The limit for the memory. Each takes about 700 bytes.

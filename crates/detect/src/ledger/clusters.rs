@@ -9,10 +9,11 @@ use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
 
 use super::updates::Trigger;
 use super::{Entry, Ledger};
-use crate::consensus::Impact;
 use crate::invocation::Invocation;
-use crate::log::LINES;
-use crate::{ClusterRound, EventsLost, IssueDetails, NodeFatal, PendingIssue, safeguard};
+use crate::kurrentdb::consensus::Impact;
+use crate::kurrentdb::log::LINES;
+use crate::kurrentdb::safeguard;
+use crate::{ClusterRound, EventsLost, IssueDetails, NodeFatal, PendingIssue};
 
 impl Ledger {
     /// Records a gossip round. It includes [`observe_gossip`](Self::observe_gossip).

@@ -7,10 +7,10 @@ use tidegate_event::internal::{
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
 use crate::compose::{Phase, Report};
-use crate::consensus::SetupWarning;
 use crate::kinds::title;
+use crate::kurrentdb::consensus::SetupWarning;
+use crate::kurrentdb::lenders::can_lend;
 use crate::ledger::content::Content;
-use crate::lenders::can_lend;
 use crate::{Condition, Finding};
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.

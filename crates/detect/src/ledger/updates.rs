@@ -14,7 +14,7 @@ use super::Ledger;
 use super::content::Content;
 use super::entry::Entry;
 use crate::compose::Report;
-use crate::lenders::can_lend;
+use crate::kurrentdb::lenders::can_lend;
 
 /// The reason to compose an open issue again.
 #[derive(Clone, Copy, PartialEq, Eq)]

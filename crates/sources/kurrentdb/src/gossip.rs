@@ -7,7 +7,7 @@
 //! ```
 //!
 //! `ClusterTracker` decides the facts about a cluster, without I/O. The readers of `ClusterState` add only thresholds and
-//! wording. The tracker uses `detect/src/cluster.rs` for the leader, the live and dead nodes, and the restarts. `terms.rs` adds
+//! wording. The tracker uses `detect/src/kurrentdb/cluster.rs` for the leader, the live and dead nodes, and the restarts. `terms.rs` adds
 //! the nodes that stay the leader without showing a majority.
 //!
 //! The commands run the same `RoundPoller` as the agent for a few rounds, starting from the running agent's cursor.

@@ -2,8 +2,8 @@
 //! reload cannot skip its messages.
 //!
 //! The metrics of a persistent subscription count deliveries, but no acknowledgements. So the source also reads the group's
-//! buffers, and sends them as `GroupDetails`. `detect/src/stalled/progress.rs` compares them over time, and
-//! `detect/src/skipped.rs` across a reload.
+//! buffers, and sends them as `GroupDetails`. `detect/src/kurrentdb/stalled/progress.rs` compares them over time, and
+//! `detect/src/kurrentdb/skipped.rs` across a reload.
 
 use std::cmp::Reverse;
 
