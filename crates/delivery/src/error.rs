@@ -84,11 +84,6 @@ impl RouterError {
     }
 }
 
-/// Returns an error with its causes on one line.
-pub fn chain(error: &dyn Error) -> String {
-    tidegate_base::error::describe(error)
-}
-
 /// Converts the error of a store.
 pub fn store_error(context: impl Into<String>, error: StoreError) -> RouterError {
     let kind = match error.kind() {

@@ -2,7 +2,8 @@
 //!
 //! An [`Integration`] is a sink with a [`Subscription`] and a [`Policy`]. [`Records`] reads its history and dead letters.
 //!
-//! Programs use these types through `tidegate-router`, which also runs the internal state machines of this crate.
+//! This crate is internal. Programs use its types through `tidegate-router`, which also runs its state machines. It is separate
+//! so that these cannot use a runtime, and because one crate would take twice as long to compile after an edit.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod error;
@@ -49,7 +50,7 @@ pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operato
 // The parts that only the router and the agent need.
 #[doc(hidden)]
 pub use self::{
-    error::{chain, store_error},
+    error::store_error,
     handover::{Deliveries, Fate, FormerAlert},
     history::{
         ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Update, Worst,
@@ -68,7 +69,7 @@ pub use self::{
     },
     reach::{Reach, ReachState, Recipients, Stage, Standing},
     replay::{Replay, Replayed},
-    route::{alert_key, integration_of_group, is_alert},
+    route::{alert_key, integration_of_group},
     saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue, save_issue_with},
     saved::lanes::{INTEGRATION_SPACES, SavedLanes, deletions},
     saved::logs::{READ_BYTES, end_of},

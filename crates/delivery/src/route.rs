@@ -72,11 +72,6 @@ impl fmt::Display for Route {
     }
 }
 
-/// Returns whether an issue has labels and is not a group.
-pub fn is_alert(issue: &IssueKey) -> bool {
-    issue.origin() == Origin::Alert
-}
-
 /// Returns the key of an alert. Its resource has the labels `cluster`, `instance` and `job`.
 pub fn alert_key(kind: Name, labels: Labels) -> IssueKey {
     let [cluster, node, part] = ["cluster", "instance", "job"].map(|name| labels.value(name).cloned());

@@ -263,13 +263,6 @@ impl BatchLane {
         LaneRecord { rewound: self.rewound, log: self.log, started_at: self.started_at, ..record }.put(self.key.clone())
     }
 
-    /// Adds the event at `position` of the bulk log.
-    pub fn offer(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
-        for batch in EventBatch::divide([Arc::clone(event)]) {
-            self.offer_batch(position, batch, now);
-        }
-    }
-
     /// Adds consecutive events of the bulk log, the first at `position`. Ignores those that were offered before.
     pub fn offer_batch(&mut self, mut position: Position, mut batch: EventBatch, now: DateTime<Utc>) {
         if self.profile.forwards() {

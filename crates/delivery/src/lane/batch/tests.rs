@@ -38,6 +38,15 @@ struct Rig {
     saves: Vec<Vec<Change>>,
 }
 
+impl BatchLane {
+    /// Adds the event at `position` of the bulk log.
+    fn offer(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
+        for batch in EventBatch::divide([Arc::clone(event)]) {
+            self.offer_batch(position, batch, now);
+        }
+    }
+}
+
 impl Rig {
     /// Batches of up to three, each sent at once.
     fn new() -> Self {
