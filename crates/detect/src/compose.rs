@@ -1,6 +1,9 @@
 //! Composes the texts of an event from the words of its detector. No other code edits these texts.
 //!
 //! The ledger keeps each issue as its detector has worded it, in a [`Report`]. Where the composed texts differ, the issue's record has both.
+//!
+//! A remedy passes these stages: the steps of its lenders, the safeguard, the commands of the platform, its episode, the form of the
+//! `tidegate` commands, and the paths of a machine.
 
 mod report;
 
@@ -21,7 +24,7 @@ use crate::kurrentdb::lenders::Lenders;
 use crate::kurrentdb::safeguard;
 use crate::remedy::with_period;
 
-/// The end of the cause of an unstable issue.
+/// The end of the cause of an unstable issue. This text and the next also identify the stability in the records of old versions.
 pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
 pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
 /// The command in a remedy that closes only its own episode. The ID of the issue would also close a later one.
@@ -57,27 +60,19 @@ impl Composer {
             Phase::Present | Phase::Stale(_) => Lenders::of(key, report.remedy(), self.cluster(key), open),
             Phase::Recovered(_) | Phase::Gone(_) | Phase::Closed(_) => Lenders::default(),
         };
-        let (remedy, circumstances) = self.safe_remedy(key, report, &lenders);
-        let with_episode = |start| format!("{start}`tidegate close {episode}`").into();
-        let remedy = self.with_invocation(key, remedy.strip_suffix(CLOSE).map(with_episode).unwrap_or(remedy));
+        let (remedy, circumstances) = self.present_or_sent_remedy(key, report, &lenders);
+        let remedy = self.with_invocation(key, with_episode(remedy, episode));
         let notes = self.notes(key, report, &lenders);
         let (summary, cause) = (summary(key, report), cause(report) + &notes);
         let notes = (!notes.is_empty()).then(|| notes.into());
         let composed = Composed { stability: report.stability, notes, circumstances, is_on_host: self.is_on_host(key) };
-        if composed.is_on_host || (**key.kind() == *NOT_MEASURED && self.is_measured_by_pod(key)) {
-            let remedy = without_host_paths(&remedy).into();
-            return Message {
-                summary: without_host_paths(&summary),
-                cause: without_host_paths(&cause),
-                remedy,
-                composed,
-            };
-        }
-        Message { summary, cause, remedy, composed }
+        let has_host_paths = composed.is_on_host || (**key.kind() == *NOT_MEASURED && self.is_measured_by_pod(key));
+        let message = Message { summary, cause, remedy, composed };
+        if has_host_paths { message.without_host_paths() } else { message }
     }
 
-    /// Returns the [remedy](Self::remedy) of a report, and the circumstances on which it depends.
-    fn safe_remedy(&self, key: &IssueKey, report: &Report, lenders: &Lenders<'_>) -> (Name, Circumstances) {
+    /// Returns the [safe remedy](Self::safe_remedy) and its circumstances. Until the cluster is known, those from before a restart stay.
+    fn present_or_sent_remedy(&self, key: &IssueKey, report: &Report, lenders: &Lenders<'_>) -> (Name, Circumstances) {
         let state = self.cluster(key);
         // A restored issue of a whole cluster has no nodes until its next finding.
         if let Some(sent) = &report.sent_remedies.with_remarks
@@ -85,7 +80,7 @@ impl Composer {
         {
             return (sent.clone(), report.circumstances);
         }
-        let remedy = self.remedy(key, report.remedy(), lenders);
+        let remedy = self.safe_remedy(key, report.remedy(), lenders);
         let of_safeguard = state.map(|state| safeguard::circumstances(state, key, report.remedy(), &remedy));
         let (is_outage, lenders) = (report.circumstances.is_outage, lenders.count());
         let circumstances = Circumstances { is_outage, lenders, ..of_safeguard.unwrap_or_default() };
@@ -111,7 +106,7 @@ impl Composer {
     }
 
     /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
-    fn remedy(&self, key: &IssueKey, own: &Name, lenders: &Lenders<'_>) -> Name {
+    fn safe_remedy(&self, key: &IssueKey, own: &Name, lenders: &Lenders<'_>) -> Name {
         let own = lenders.remedy(key, own, &self.platforms);
         let advice = self.cluster(key).and_then(|state| safeguard::for_issue(state, key, &own));
         let remedy = advice.map_or(own, Name::from);
@@ -131,8 +126,8 @@ impl Composer {
         let copies =
             if key.resource().node.is_none() { self.cluster(key).map(ClusterState::last_copies) } else { None };
         let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
-        let remedy =
-            self.with_invocation(&key, self.remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open)));
+        let remedy = self
+            .with_invocation(&key, self.safe_remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open)));
         Some(if self.is_on_host(&key) { without_host_paths(&remedy).into() } else { remedy })
     }
 
@@ -152,6 +147,19 @@ impl Composer {
     pub(crate) fn cluster(&self, key: &IssueKey) -> Option<&ClusterState> {
         self.clusters.get(&key.resource().cluster).map(|state| &**state)
     }
+}
+
+impl Message {
+    /// Removes the prefix under which a pod has mounted the volumes of its machine.
+    fn without_host_paths(self) -> Self {
+        let [summary, cause, remedy] = [&*self.summary, &self.cause, &self.remedy].map(without_host_paths);
+        Self { summary, cause, remedy: remedy.into(), ..self }
+    }
+}
+
+/// Puts the episode into a remedy that ends with [`CLOSE`].
+fn with_episode(remedy: Name, episode: EpisodeId) -> Name {
+    remedy.strip_suffix(CLOSE).map(|start| format!("{start}`tidegate close {episode}`").into()).unwrap_or(remedy)
 }
 
 /// Returns the title of a problem that has ended, or else the detector's summary with the remarks.

@@ -1,29 +1,30 @@
+//! The [`Ledger`] and its queries. Its modules have the rules for findings, updates, acknowledgements and restarts.
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{self, Kind, Owner, Part, ProblemTimes, ResourceLabels, set_times, stated};
-use tidegate_event::{
-    ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability, time,
-};
+use tidegate_event::internal::{self, Kind, Owner, Part, ResourceLabels, stated};
+use tidegate_event::{ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, Origin, Resource, Sample, Stability};
 
-use crate::compose::{Composer, Phase, Report};
+use crate::compose::{Composer, Phase};
 use crate::ledger::acknowledgements::Update;
 use crate::ledger::closed::Closed;
 use crate::ledger::entry::Entry;
 use crate::ledger::onsets::Onsets;
 use crate::ledger::updates::Trigger;
-use crate::{Condition, Finding, IssueDetails};
 
 pub(crate) mod acknowledgements;
 mod closed;
 mod clusters;
 mod content;
 mod entry;
+mod findings;
 mod onsets;
 #[cfg(test)]
 mod properties;
+mod restore;
 mod retired;
 #[cfg(test)]
 mod tests;
@@ -131,25 +132,6 @@ impl Ledger {
         self.onsets.start(now);
     }
 
-    /// Restores the issues that were [open](Ledger::open) in a snapshot.
-    pub fn restore(&mut self, open: impl IntoIterator<Item = IssueEvent>) {
-        for event in open {
-            self.fold(&event);
-        }
-    }
-
-    /// Records that an issue has closed before a restart, so that it is unstable if it opens again within an hour.
-    pub fn restore_close(&mut self, closed: &IssueEvent) {
-        let at = self.closed_at.entry(closed.key.clone()).or_insert(closed.at);
-        *at = closed.at.max(*at);
-        self.onsets.record_close(&closed.key, *at);
-    }
-
-    /// Lets the next finding of each own issue be an event. After a restore, its destinations may have closed it.
-    pub fn repeat_open(&mut self) {
-        self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
-    }
-
     /// Lets a lower severity apply at once to the open issues of the kinds whose settings have changed.
     #[doc(hidden)]
     pub fn follow_new_settings(&mut self, has_changed: impl Fn(&str) -> bool, now: DateTime<Utc>) {
@@ -158,52 +140,12 @@ impl Ledger {
         }
     }
 
-    /// Returns whether an issue has had no finding since [`repeat_open`](Self::repeat_open).
-    #[doc(hidden)]
-    pub fn has_repeats(&self) -> bool {
-        self.open.values().any(|entry| entry.must_repeat)
-    }
-
     /// Moves the times of the open issues with a step of the machine's clock, so that their durations stay right.
     pub fn step_clock(&mut self, step: TimeDelta) {
         *self.clock_offset.get_or_insert_default() += step;
         self.open.values_mut().for_each(|entry| entry.shift(step));
         self.closed_at.values_mut().for_each(|at| *at += step);
         self.onsets.shift(step);
-    }
-
-    /// Applies an event of the journal. Events must be applied in order; older ones than the current state are ignored.
-    ///
-    /// The journal has the close of an episode before the next one of the same issue opens. So while an episode is
-    /// open, an event of another episode is older.
-    pub fn fold(&mut self, event: &IssueEvent) {
-        if self.closed.contains(event.episode) {
-            return;
-        }
-        let is_older = |entry: &Entry| {
-            // `skip_lost` may have raised the known sequence above that of later events.
-            let is_later = event.at > entry.last.at || event.is_closed();
-            entry.last.episode != event.episode || (entry.last.sequence >= event.sequence && !is_later)
-        };
-        if self.open.get(&event.key).is_some_and(is_older) {
-            return;
-        }
-        self.open.remove(&event.key);
-        let since_update =
-            TimeDelta::try_milliseconds(event.facts.memo().since_update.unwrap_or(0)).unwrap_or_default();
-        self.record(event.clone().truncated(), event.at.checked_sub_signed(since_update).unwrap_or(event.at));
-    }
-
-    /// Skips the sequence numbers of events that were lost from the journal.
-    ///
-    /// The next event of each open issue then has a higher sequence than any lost one, so receivers do not ignore it as
-    /// old. If an issue closed in a lost event, it is open here. Receivers of that event ignore the rest of the
-    /// episode, until the issue opens again.
-    pub fn skip_lost(&mut self, lost: u64) {
-        let lost = u32::try_from(lost).unwrap_or(u32::MAX);
-        for entry in self.open.values_mut() {
-            entry.last.sequence = entry.last.sequence.saturating_add(lost);
-        }
     }
 
     /// Returns whether issues of this kind can be symptoms of another one. Apply their findings last, so that the cause is
@@ -257,99 +199,6 @@ impl Ledger {
         changed.iter().filter_map(|key| self.update(key, Trigger::Urgent, at)).collect()
     }
 
-    /// Processes a finding. Returns the resulting event, if there is one now.
-    pub fn apply(&mut self, finding: Finding) -> Option<IssueEvent> {
-        let at = finding.at;
-        self.apply_since(finding, at)
-    }
-
-    /// Like [`apply`](Self::apply), for a problem that began earlier. A new episode has `since` as its `opened_at`, while its
-    /// ID has the time of the finding.
-    pub fn apply_since(&mut self, finding: Finding, since: DateTime<Utc>) -> Option<IssueEvent> {
-        if self.is_retired(finding.key.resource()) {
-            return None;
-        }
-        let is_open = self.open.contains_key(&finding.key);
-        let may_begin = !is_open || (self.is_closing(&finding.key) && matches!(finding.condition, Condition::Met(_)));
-        if may_begin && self.has_open_cause(&finding.key) {
-            // The close would claim that the problem has not recurred.
-            if let Some((since, _)) = self.open.get_mut(&finding.key).and_then(|entry| entry.gone.as_mut()) {
-                *since = finding.at;
-            }
-            return None;
-        }
-        let times =
-            self.open.get(&finding.key).map_or_else(|| opening_times(&finding), |entry| entry.times_after(&finding));
-        let Finding { key, condition, at } = finding;
-        let mut key = self.labels.apply(key);
-        set_times(&mut key, times);
-        if is_open {
-            self.waiting.insert(key.clone());
-        }
-        match condition {
-            Condition::Met(details) => {
-                let key = self.with_polled_node(key, &details);
-                if is_open { self.confirm(&key, details, at) } else { Some(self.begin(key, details, since, at)) }
-            }
-            Condition::Unknown { why } => {
-                let report = &mut self.open.get_mut(&key).filter(|entry| entry.gone.is_none())?.report;
-                report.stated.times = times;
-                report.enter(if stated(&key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
-                self.update(&key, Trigger::Ordinary, at)
-            }
-            Condition::Cleared { cause, evidence } => {
-                let is_replaced = internal::hints(&key).is_replaced;
-                let entry = self.open.get_mut(&key).filter(|entry| entry.gone.is_none() || is_replaced)?;
-                (entry.report.stated.times, entry.report.details.evidence) = (times, evidence);
-                if entry.is_unstable && !is_replaced {
-                    entry.gone = Some((at, cause.clone()));
-                    entry.report.enter(Phase::Gone(cause));
-                    return self.update(&key, Trigger::Urgent, at);
-                }
-                self.closed_at.extend((!is_replaced).then(|| (key.clone(), at)));
-                self.close(&key, &cause, at)
-            }
-        }
-    }
-
-    /// Opens an episode.
-    fn begin(&mut self, key: IssueKey, details: IssueDetails, since: DateTime<Utc>, at: DateTime<Utc>) -> IssueEvent {
-        let episode = EpisodeId::new(at, self.random.bytes());
-        let is_unstable =
-            self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
-        let report = Report::new(&key, details, is_unstable);
-        let opening = self.compose(&key, episode, &report).into_event(key.clone(), episode, at);
-        let mut opening = IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening };
-        self.onsets.of(&opening).attach(&mut opening);
-        let opening = self.record(opening, at);
-        if let Some(entry) = self.open.get_mut(&opening.key) {
-            (entry.report, entry.subject) = (report, key);
-        }
-        self.update_borrowers(&opening.key);
-        opening
-    }
-
-    /// Updates an open issue whose problem still exists.
-    fn confirm(&mut self, key: &IssueKey, mut details: IssueDetails, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get_mut(key)?;
-        let has_returned = entry.gone.take().is_some();
-        if self.is_steady && key.origin() == Origin::Own {
-            details.severity = entry.steady_severity(details.severity, at);
-        }
-        let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
-        if entry.report.remark != before.remark && entry.report.details == before.details {
-            // After a restart, the detector can have a later time than the last event. A remark must not become an update.
-            entry.report.stated.times = before.stated.times;
-        }
-        // A gossip round sets this fact. After a pause of the problem, it is outdated.
-        entry.report.circumstances.has_leader = if has_returned { None } else { before.circumstances.has_leader };
-        if self.composer.cluster(key).is_none() {
-            entry.report.keep_sent_remedies(before);
-        }
-        entry.subject = key.clone();
-        self.update(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at)
-    }
-
     /// Returns the update of an open issue that waits for its time, as an event at `at`.
     #[doc(hidden)]
     pub fn delayed(&self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
@@ -370,7 +219,7 @@ impl Ledger {
         self.composer.notes.expire(now);
         self.onsets.expire(now);
         let due = |entry: &Entry| {
-            (entry.pending.is_some() && entry.is_due(now, interval))
+            entry.pending.as_ref().is_some_and(|update| entry.is_due(update, now, interval))
                 || entry.has_other_lenders
                 || entry.is_lower(now)
                 || entry.is_gone(now)
@@ -384,22 +233,15 @@ impl Ledger {
         updates
     }
 
-    /// Returns whether `symptom` is explained by another open issue.
-    fn has_open_cause(&self, symptom: &IssueKey) -> bool {
-        let Some(cause) = Kind::of(symptom).and_then(|kind| kind.symptom_of) else { return false };
-        let cluster = Resource { node: None, ..symptom.resource().clone() };
-        self.open.get(&IssueKey::new(cause, cluster)).is_some_and(|entry| entry.gone.is_none())
-    }
-
     fn emit_due(&mut self, key: &IssueKey, now: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get_mut(key)?;
         if entry.is_gone(now) {
-            let (_, cause) = entry.gone.take()?;
+            let cause = entry.gone.take()?.cause;
             self.closed_at.insert(key.clone(), now);
             return self.close(key, &format!("{cause} The problem has not recurred for 15 minutes."), now);
         }
         if entry.is_lower(now) {
-            (entry.report.details.severity, _) = entry.lower?;
+            entry.report.details.severity = entry.lower?.severity;
             return self.update(key, Trigger::Urgent, now);
         }
         if entry.has_other_lenders { self.update(key, Trigger::Ordinary, now) } else { self.emit_pending(key, now) }
@@ -426,9 +268,9 @@ impl Ledger {
         is_selected: impl Fn(&IssueKey) -> bool,
         at: DateTime<Utc>,
     ) -> Vec<IssueEvent> {
-        let gone = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.gone.as_ref()?.1.clone())));
+        let entries = self.open.values().filter(|entry| is_selected(&entry.last.key));
         let selected: Vec<_> =
-            gone.filter(|(key, _)| self.find(key).is_some_and(|last| is_selected(&last.key))).collect();
+            entries.filter_map(|entry| Some((entry.last.key.clone(), entry.gone.as_ref()?.cause.clone()))).collect();
         selected.iter().filter_map(|(key, cause)| self.close(key, cause, at)).collect()
     }
 
@@ -452,17 +294,17 @@ impl Ledger {
         self.open.get(key).map(|entry| &entry.last)
     }
 
+    /// Returns whether an event is of an open episode that has no later one.
+    #[doc(hidden)]
+    pub fn is_last(&self, event: &IssueEvent) -> bool {
+        self.find_episode(&event.key, event.episode).is_some_and(|last| last.sequence == event.sequence)
+    }
+
     /// Like [`find`](Self::find), but only while `episode` is the open one.
     #[doc(hidden)]
     pub fn find_episode(&self, key: &IssueKey, episode: EpisodeId) -> Option<&IssueEvent> {
         self.find(key).filter(|open| open.episode == episode)
     }
-}
-
-/// Returns the times in the first finding of an episode. They can be from the clock of a node, which may be ahead.
-fn opening_times(finding: &Finding) -> ProblemTimes {
-    let times = stated(&finding.key).times.map(|stated| stated.min(finding.at));
-    ProblemTimes { began_at: times.began_at.filter(|began_at| *began_at < time::truncate(finding.at)), ..times }
 }
 
 fn to_delta(duration: Duration) -> TimeDelta {

@@ -1,4 +1,10 @@
-//! The values that the router adds to an issue event. Each has one writer.
+//! The values that the router adds to an issue event.
+//!
+//! | part | writer | saved | compared by `==` |
+//! |---|---|---|---|
+//! | [`Published`] | the ledger; for a group the pipeline; for the worst state the history | in the JSON form | yes |
+//! | [`Memo`] | the ledger | next to the event, in the record of its episode | no |
+//! | [`Presentation`] | the lane and the links, for each delivery | no | no |
 
 use std::sync::{Arc, LazyLock};
 
@@ -12,6 +18,7 @@ use crate::onset::Onset;
 use crate::problem::WorstState;
 use crate::remarks::{PagerText, Remark};
 use crate::responses::{GivenFor, Responses};
+use crate::steady::SteadyTimes;
 use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
@@ -73,8 +80,8 @@ pub struct Memo {
     pub pager: Option<Arc<PagerText>>,
     /// The milliseconds since the last update, in an event that does not count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub since_update: Option<i64>,
-    /// What the operator's acknowledgement was given for.
+    pub since_update_ms: Option<i64>,
+    /// The subject of the operator's acknowledgement.
     #[serde(skip_serializing_if = "is_default")]
     pub given_for: GivenFor,
     /// `None` if no tenant has responded, and in each event that a sink receives.
@@ -83,30 +90,33 @@ pub struct Memo {
 }
 
 impl Memo {
-    /// Returns whether a JSON text has the name of any field.
+    /// The start of each field in a record.
+    const FIELDS: [&str; 7] = [
+        r#""reported":"#,
+        r#""onset":"#,
+        r#""remark":"#,
+        r#""pager":"#,
+        r#""since_update_ms":"#,
+        r#""given_for":"#,
+        r#""responses":"#,
+    ];
+
+    /// Returns whether a record may have a memo.
     pub fn may_be_in(json: &str) -> bool {
-        const FIELDS: [&str; 6] = [
-            r#""reported":"#,
-            r#""onset":"#,
-            r#""pager":"#,
-            r#""since_update":"#,
-            r#""given_for":"#,
-            r#""responses":"#,
-        ];
-        FIELDS.iter().any(|field| json.contains(field))
+        Self::FIELDS.iter().any(|field| json.contains(field))
+    }
+
+    /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.
+    pub fn with_legacy_remarks(self, converted: &Self) -> Self {
+        match self.pager {
+            Some(_) => self,
+            None => Self { pager: converted.pager.clone(), remark: converted.remark.clone(), ..self },
+        }
     }
 
     /// Returns the part that is needed after the close, for a delivery.
     pub fn of_close(&self) -> Self {
         Self { pager: self.pager.clone(), responses: self.responses.clone(), ..Self::default() }
-    }
-
-    /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.
-    pub fn or(self, converted: &Self) -> Self {
-        match self.pager {
-            Some(_) => self,
-            None => Self { pager: converted.pager.clone(), remark: converted.remark.clone(), ..self },
-        }
     }
 }
 
@@ -139,15 +149,6 @@ pub struct Reported {
     /// The remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remedy: Option<Name>,
-}
-
-/// The times of an event by the router's steady clock.
-#[derive(Debug, Clone, Copy)]
-pub struct SteadyTimes {
-    /// When tidegate opened the episode. An alert can have begun long before.
-    pub received_at: DateTime<Utc>,
-    /// When the event occurred.
-    pub at: DateTime<Utc>,
 }
 
 /// The remaining steps of an issue that nobody has acknowledged.
@@ -262,5 +263,31 @@ impl Facts {
 impl PartialEq for Facts {
     fn eq(&self, other: &Self) -> bool {
         self.published() == other.published()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remarks::Comeback;
+    use crate::{EpisodeId, IssueKey, Resource, Severity};
+
+    #[test]
+    fn search_for_a_memo_has_each_field() {
+        let at = DateTime::UNIX_EPOCH;
+        let issue =
+            IssueEvent::new(IssueKey::new("a", Resource::new()), EpisodeId::new(at, [0; 10]), Severity::Info, "", at);
+        let full = Memo {
+            reported: Some(Arc::default()),
+            onset: Some(Onset::BeforeFirstMeasurement),
+            remark: Some(Arc::new(Remark { comeback: Comeback::IsBack, sentence: String::new(), remedy: None })),
+            pager: Some(Arc::new(PagerText::of(&issue))),
+            since_update_ms: Some(0),
+            given_for: GivenFor::Issue,
+            responses: Some(Arc::default()),
+        };
+        for name in serde_json::json!(full).as_object().expect("an object").keys() {
+            assert!(Memo::may_be_in(&format!(r#""{name}":"#)), "{name}");
+        }
     }
 }

@@ -166,3 +166,13 @@ impl Reading {
         self
     }
 }
+
+/// Returns the approximate memory of an issue in bytes.
+pub fn issue_bytes(issue: &IssueEvent) -> usize {
+    size_of::<IssueEvent>() + issue.text_bytes()
+}
+
+/// Returns whether an issue has a [permanent](Kind::is_permanent) kind, so that a person must close it.
+pub fn is_permanent(key: &IssueKey) -> bool {
+    Kind::of(key).is_some_and(|kind| kind.is_permanent)
+}

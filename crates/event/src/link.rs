@@ -72,6 +72,14 @@ impl IssueEvent {
     }
 }
 
+/// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
+pub fn web_address(text: &str) -> Option<String> {
+    if text.trim().contains(char::is_whitespace) {
+        return None;
+    }
+    Link::new("", text).map(|link| link.url)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

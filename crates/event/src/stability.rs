@@ -7,7 +7,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::IssueEvent;
-use crate::internal::RECOVERED;
 
 /// Whether the problem of an open issue comes and goes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -56,3 +55,11 @@ impl IssueEvent {
         if self.is_closed() { Stability::Steady } else { self.facts.composed().stability }
     }
 }
+
+/// Returns whether an open issue is ending by itself. It then neither escalates nor causes reminders.
+pub fn is_subsiding(issue: &IssueEvent) -> bool {
+    issue.waits_to_close() || issue.key.stated().catching_up
+}
+
+/// The start of the summary of an issue that [has recovered](IssueEvent::is_recovered).
+pub const RECOVERED: &str = "Recovered: ";

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use crate::problem::ProblemTimes;
 use crate::remarks::Remark;
-use crate::{GroupContent, IssueKey, Labels, Name};
+use crate::{GroupContent, IssueKey, Labels, Name, Origin};
 
-/// What a detector, a sender or a group states about an issue. It is in the JSON form.
+/// The statements of a detector, a sender or a group about an issue. They are in the JSON form, and the `==` of a key ignores them.
+///
+/// The ledger adds the source labels and the node address, and completes the times and `within_limit`.
 #[derive(Debug, Clone, Default, PartialEq)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Stated {
@@ -34,7 +36,9 @@ pub struct Stated {
     pub raised: bool,
 }
 
-/// What a detector states only for the ledger. It is not saved with the key, and the key of an event may have that of any finding.
+/// The statements of a detector that only the ledger needs. They are not saved.
+///
+/// Read them from the key of a finding. The key of an event keeps those of the first finding, so they can be outdated there.
 #[derive(Debug, Clone, Default)]
 pub struct Hints {
     /// The nodes that an issue of a whole cluster is about.
@@ -54,4 +58,89 @@ pub(crate) struct Alias {
     pub(crate) full: Option<IssueKey>,
     /// The hash of the router's name, for the ID in a pager.
     pub(crate) agent: Option<u32>,
+}
+
+/// Returns what a key states next to its identity.
+pub fn stated(key: &IssueKey) -> &Stated {
+    key.stated()
+}
+
+/// Replaces what a key [states](stated).
+pub fn with_stated(mut key: IssueKey, stated: Stated) -> IssueKey {
+    if *key.stated() != stated {
+        *key.stated_mut() = stated;
+    }
+    key
+}
+
+/// Returns a key with the [reason](Stated::reason) for the issues that it explains.
+pub fn with_reason(mut key: IssueKey, reason: &str) -> IssueKey {
+    key.stated_mut().reason = Some(reason.into());
+    key
+}
+
+/// Returns a key with its [source labels](Stated::source_labels).
+pub fn with_source_labels(mut key: IssueKey, labels: Labels) -> IssueKey {
+    if key.stated().source_labels != labels {
+        key.stated_mut().source_labels = labels;
+    }
+    key
+}
+
+/// Returns the key of an issue that the program [has raised](Stated::raised).
+pub fn as_raised(mut key: IssueKey) -> IssueKey {
+    if key.origin() == Origin::Alert {
+        key.stated_mut().raised = true;
+    }
+    key
+}
+
+/// Returns whether an issue comes from this process. It then has the configured labels, and its severity can change.
+pub fn is_own_or_raised(key: &IssueKey) -> bool {
+    key.origin() == Origin::Own || key.stated().raised
+}
+
+/// Returns a key with its [incident](Stated::incident).
+pub fn with_incident(mut key: IssueKey, incident: Name) -> IssueKey {
+    key.stated_mut().incident = Some(incident);
+    key
+}
+
+/// Returns the key of an issue whose consumer is [catching up](Stated::catching_up).
+pub fn as_catching_up(mut key: IssueKey) -> IssueKey {
+    key.stated_mut().catching_up = true;
+    key
+}
+
+/// Sets whether the value of a finding is [back within its limit](Stated::within_limit).
+pub fn set_within_limit(key: &mut IssueKey, is_within: bool) {
+    if key.stated().within_limit != is_within {
+        key.stated_mut().within_limit = is_within;
+    }
+}
+
+/// Returns the hints in the key of a finding.
+pub fn hints(key: &IssueKey) -> &Hints {
+    key.hints()
+}
+
+/// Returns the key of a finding with changed [`hints`].
+pub fn with_hints(mut key: IssueKey, change: impl FnOnce(&mut Hints)) -> IssueKey {
+    change(key.hints_mut());
+    key
+}
+
+/// Returns a key that has the values and the hints of another one, and its own identity.
+pub fn with_values_of(mut key: IssueKey, other: &IssueKey) -> IssueKey {
+    key.stated_mut().clone_from(other.stated());
+    key.hints_mut().clone_from(other.hints());
+    key
+}
+
+/// Returns a key with the hash for its [ID in a pager](IssueKey::pager_id).
+pub fn with_agent(mut key: IssueKey, agent: Option<u32>) -> IssueKey {
+    if key.alias().agent != agent {
+        key.alias_mut().agent = agent;
+    }
+    key
 }

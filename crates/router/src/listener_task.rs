@@ -58,12 +58,12 @@ impl Connection {
 pub(crate) struct ConnectionKey {
     /// The [name](Listener::connection). It can be public, such as the ID of a bot, so a tenant can claim any.
     pub(crate) name: Name,
-    pub(crate) owner: Owner,
+    pub(crate) owner: ConnectionOwner,
 }
 
 /// The integrations that share a connection.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Owner {
+pub(crate) enum ConnectionOwner {
     /// Those that are not isolated.
     Operator,
     /// The isolated ones whose tokens have this hash.

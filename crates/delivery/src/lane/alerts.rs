@@ -140,7 +140,7 @@ impl AlertLane {
         self.outbox.lacks_proof()
     }
 
-    /// Returns whether it [lacks a proof](Self::lacks_proof), and the rejected alerts have ended.
+    /// Returns whether it [lacks a proof](Self::lacks_proof), and the rejected alerts have ended or are held.
     #[doc(hidden)]
     pub fn awaits_probe(&self) -> bool {
         self.outbox.awaits_probe()

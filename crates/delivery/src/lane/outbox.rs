@@ -26,6 +26,7 @@ mod send;
 mod settle;
 mod storm;
 mod timers;
+mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;

@@ -1,4 +1,10 @@
 //! The groups of one integration.
+//!
+//! Three indexes lead to a group. Each group is in `by_key`, and in `by_identity` while a route leads to it. Each open member is in
+//! `of_member`. [`Groups::delete`] updates only the first two, so the members of a group must leave before it.
+
+mod deliveries;
+mod routes;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -7,17 +13,15 @@ use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
 use slab::Slab;
 use tidegate_base::Random;
-use tidegate_detect::Ledger;
-use tidegate_event::{Event, Facts, IssueEvent, IssueKey, Severity};
+use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::group::Group;
 use super::group_text::Form;
-use super::listings::Listing;
 use super::members::Members;
 use super::select::share_route;
 use super::thread::Placement;
 use super::timers::Timers;
-use super::{Effects, OpenDeliveries, OpenDelivery, as_issue, group_text};
+use super::{Effects, as_issue};
 use crate::handover::Address;
 use crate::lane::{Outbox, Progress};
 use crate::{Integration, Timing};
@@ -36,6 +40,14 @@ pub(super) struct Groups {
     pub(super) timers: Timers<usize>,
 }
 
+/// The group that an issue belongs in.
+enum Target<'a> {
+    Existing(usize),
+    /// With its identity.
+    New(&'a IssueKey),
+    None,
+}
+
 impl Groups {
     /// Adds a group from before a restart, with the members that it lists.
     pub(super) fn resume(&mut self, group: Group) {
@@ -44,43 +56,6 @@ impl Groups {
         self.by_key.insert(group.key.clone(), id);
         self.marked.insert(id);
         self.all.insert(group);
-    }
-
-    /// Assigns the groups to the present routes. An open group whose route has changed continues as the group that its
-    /// members would join now, if that has the same labels. It keeps its address.
-    pub(super) fn assign(&mut self, integration: &Integration, ledger: &Ledger) {
-        self.by_identity.clear();
-        for (id, group) in &mut self.all {
-            // A member that has returned outside the digest does not set its times.
-            if !group.has_timing && group_text::is_digest(&group.key) {
-                let timing = |member| Some(integration.select(ledger.find(member)?).ok()?.timing);
-                group.timing = group.listings.keys().find_map(timing).unwrap_or(group.timing);
-            }
-            group.reset_times();
-            self.marked.insert(id);
-            group.identity = if group_text::is_digest(&group.key) {
-                Some(integration.digest_key(group.key.annotations().value(Integration::AUDIENCE).map(|text| &**text)))
-            } else {
-                integration.can_form(&group.key).then(|| group.key.clone())
-            };
-            self.by_identity.extend(group.identity.clone().map(|identity| (identity, id)));
-        }
-        for (id, group) in self.all.iter_mut().filter(|(_, group)| group.identity.is_none()) {
-            // A member that has ended can return, so its key stands in for its event.
-            let stand_in =
-                |key: &IssueKey| Some(IssueEvent { key: key.clone(), facts: Facts::default(), ..group.last.clone()? });
-            let members = group.listings.keys().filter_map(|key| ledger.find(key).cloned().or_else(|| stand_in(key)));
-            let listed = group.listings.address();
-            let mut identities = members.filter_map(|member| {
-                integration
-                    .group_at(&integration.select(&member).ok()?, listed.or_else(|| integration.address_of(&member)))
-            });
-            let has_same_labels =
-                |identity: &IssueKey| group_text::group_labels(identity) == group_text::group_labels(&group.key);
-            let identity = identities.find(has_same_labels).filter(|identity| !self.by_identity.contains_key(identity));
-            self.by_identity.extend(identity.clone().map(|identity| (identity, id)));
-            group.identity = identity;
-        }
     }
 
     /// Returns whether a message has listed an issue.
@@ -136,12 +111,6 @@ impl Groups {
         listings.filter(|(_, listing)| listing.ended_at.is_some() && listing.until.is_none()).map(|(member, _)| member)
     }
 
-    /// Returns the severity with which the alert of a group shows a member; `None` if it does not list the member.
-    pub(super) fn shown_severity(&self, member: &IssueKey, outbox: &Outbox) -> Option<Severity> {
-        let group = self.find(member, None).filter(|group| group.last.is_some())?;
-        group.listings.get(member)?.severity_in(shown_sequence(group.progress(outbox)))
-    }
-
     /// Returns the group of a member, or else the one with the `identity`.
     fn find(&self, member: &IssueKey, identity: Option<&IssueKey>) -> Option<&Group> {
         Some(&self.all[self.position(member, identity)?])
@@ -149,38 +118,6 @@ impl Groups {
 
     fn position(&self, member: &IssueKey, identity: Option<&IssueKey>) -> Option<usize> {
         self.of_member.get(member).or_else(|| self.by_identity.get(identity?)).copied()
-    }
-
-    /// Returns the delivery states of the members. It looks up no member, because there may be very many.
-    pub(super) fn deliveries(&self, outbox: &Outbox) -> OpenDeliveries {
-        let mut deliveries = OpenDeliveries::with_capacity(self.of_member.len());
-        for (_, group) in &self.all {
-            deliveries
-                .members
-                .extend(group.last.as_ref().map(|last| (last.episode, group.members.episodes().collect())));
-            if let Some(progress) = group.progress(outbox) {
-                for listing in group.listings.values() {
-                    *deliveries.entry(listing.member) = listed_delivery(listing, progress);
-                }
-            }
-            if group.due.is_some() {
-                for member in group.members.firing() {
-                    deliveries.entry(member.episode).due = group.due;
-                }
-            }
-        }
-        deliveries
-    }
-
-    /// Returns the delivery state of a member.
-    pub(super) fn delivery(&self, member: &IssueEvent, outbox: &Outbox) -> OpenDelivery {
-        let group = self.find(&member.key, None);
-        let due = group.filter(|group| group.members.find_firing(&member.key).is_some()).and_then(|group| group.due);
-        let listed = group.and_then(|group| {
-            let listing = group.listings.get(&member.key).filter(|listing| listing.member == member.episode)?;
-            Some(listed_delivery(listing, group.progress(outbox)?))
-        });
-        OpenDelivery { due, ..listed.unwrap_or_default() }
     }
 
     /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.
@@ -193,16 +130,11 @@ impl Groups {
         effects: &mut Effects,
     ) {
         let Some(issue) = as_issue(event) else { return };
-        let routed = identity.and_then(|identity| self.by_identity.get(identity)).copied();
         let current = self.of_member.get(&issue.key).copied();
-        let shares_route = |own: &IssueKey| identity.is_some_and(|identity| share_route(own, identity));
-        let stays = issue.is_closed() || self.lists(&issue.key);
-        let kept = if stays { current } else { None };
-        let id = match (kept, routed, identity) {
-            (None, ..) if issue.is_closed() => return,
-            (Some(id), ..) | (None, Some(id), _) => id,
-            (None, None, Some(identity)) => self.add(identity.clone(), placement.timing),
-            (None, None, None) => return self.remove(&issue.key),
+        let id = match self.target(issue, identity) {
+            Target::Existing(id) => id,
+            Target::New(identity) => self.add(identity.clone(), placement.timing),
+            Target::None => return self.remove(&issue.key),
         };
         if current != Some(id) {
             self.remove(&issue.key);
@@ -210,6 +142,7 @@ impl Groups {
         self.marked.insert(id);
         let group = &mut self.all[id];
         group.form = self.form;
+        let shares_route = |own: &IssueKey| identity.is_some_and(|identity| share_route(own, identity));
         // A member that only stays here may have the times of another route.
         if current != Some(id) || !group.has_timing || group.identity.as_ref().is_none_or(shares_route) {
             (group.timing, group.has_timing) = (placement.timing, true);
@@ -221,6 +154,16 @@ impl Groups {
             self.of_member.insert(issue.key.clone(), id);
             group.put(event, placement, now, effects);
         }
+    }
+
+    /// Returns the group for an event. A member stays where it is if it has closed, or if a message has listed it.
+    fn target<'a>(&self, issue: &IssueEvent, identity: Option<&'a IssueKey>) -> Target<'a> {
+        let current = self.of_member.get(&issue.key).copied();
+        if issue.is_closed() || self.lists(&issue.key) {
+            return current.map_or(Target::None, Target::Existing);
+        }
+        let Some(identity) = identity else { return Target::None };
+        self.by_identity.get(identity).map_or(Target::New(identity), |id| Target::Existing(*id))
     }
 
     fn add(&mut self, identity: IssueKey, timing: Timing) -> usize {
@@ -350,16 +293,4 @@ impl Groups {
     pub(super) fn into_all(self) -> impl Iterator<Item = Group> {
         self.all.into_iter().map(|(_, group)| group)
     }
-}
-
-/// Returns the delivery state of a member, from the `progress` of its group.
-fn listed_delivery(listing: &Listing, progress: Progress<'_>) -> OpenDelivery {
-    let of_group = OpenDelivery::of(progress);
-    let accepted = of_group.accepted.and(listing.severity_in(shown_sequence(Some(progress))));
-    OpenDelivery { accepted, group: Some(listing.group), ..of_group }
-}
-
-/// Returns the sequence of the last event of a group that the destination has accepted, or else that of the first one.
-fn shown_sequence(progress: Option<Progress<'_>>) -> u32 {
-    progress.map_or(0, Progress::accepted_sequence).max(1)
 }

@@ -25,7 +25,7 @@ pub(super) struct Incidents {
 struct Cover {
     episode: EpisodeId,
     severity: Severity,
-    /// Who has acknowledged it.
+    /// The owners of its acknowledgements.
     owners: Vec<Owner>,
 }
 

@@ -115,7 +115,7 @@ fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     // Most records have no memo, and the search costs much less than parsing the record again.
     if str::from_utf8(value).is_ok_and(Memo::may_be_in) {
         let memo: Memo = serde_json::from_slice(value).map_err(unreadable)?;
-        issue.facts.set_memo(memo.or(issue.facts.memo()));
+        issue.facts.set_memo(memo.with_legacy_remarks(issue.facts.memo()));
     }
     let former = former_stability(&issue);
     if former != Stability::Steady && serde_json::from_slice::<Version>(value).map_err(unreadable)?.version.is_none() {

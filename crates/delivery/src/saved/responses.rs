@@ -45,12 +45,12 @@ impl SavedEvents {
             let Ok(old) = OldResponse::read(&key, &bytes) else { continue };
             let name = format!("{ISSUES}{}", old.episode);
             let Some(Event::Issue(issue)) = self.events.get_mut(&name).map(Arc::make_mut) else { continue };
-            let (has_risen, delay) = (issue.severity > old.severity, (old.at - issue.at).num_milliseconds());
+            let (has_risen, delay_ms) = (issue.severity > old.severity, (old.at - issue.at).num_milliseconds());
             let response = issue.response_mut(&tenant.into());
             response.acknowledgement = if has_risen { None } else { old.acknowledgement };
             // A receiver ignores an event with a lower sequence number.
-            (response.events, response.sequence, response.delay) =
-                (old.events.max(response.events), old.sequence, delay);
+            (response.events, response.sequence, response.delay_ms) =
+                (old.events.max(response.events), old.sequence, delay_ms);
             let recap = state.load(Space::Snapshot, &name).await?.first().and_then(|(_, record)| Recap::read(record));
             changes.push(save_issue_with(issue, recap.as_ref()));
         }

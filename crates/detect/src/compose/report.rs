@@ -25,7 +25,9 @@ pub(crate) struct Report {
 /// whether they are still needed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SentRemedies {
+    /// The composer uses this one.
     pub(super) with_remarks: Option<Name>,
+    /// It takes the place of the other in the report for a pager.
     without_remarks: Option<Name>,
 }
 
@@ -40,6 +42,21 @@ pub(crate) enum Phase {
     /// The problem of an unstable issue is gone, and may return.
     Gone(String),
     Closed(String),
+}
+
+impl Phase {
+    /// Restores the phase of an event whose detector has reported these `details`.
+    fn of(issue: &IssueEvent, details: &IssueDetails) -> Self {
+        // A detector can also describe a normal value in its details. The cause is then its own.
+        let is_recovered = stated(&issue.key).within_limit && details.cause != without_notes(issue);
+        match issue.stability() {
+            Stability::Recovering => Self::Gone(without_notes(issue).to_owned()),
+            // The composer adds the remark to the cause again.
+            _ if issue.stale => Self::Stale(issue.for_pager().cause.clone()),
+            _ if is_recovered => Self::Recovered(issue.cause.clone()),
+            _ => Self::Present,
+        }
+    }
 }
 
 impl Report {
@@ -62,14 +79,7 @@ impl Report {
     /// Restores the report from which an event was composed.
     pub(crate) fn of(issue: &IssueEvent) -> Self {
         let details = reported(issue);
-        let phase = match issue.stability() {
-            Stability::Recovering => Phase::Gone(without_notes(issue).to_owned()),
-            _ if issue.stale => Phase::Stale(issue.cause.clone()),
-            _ if stated(&issue.key).within_limit && details.cause != without_notes(issue) => {
-                Phase::Recovered(issue.cause.clone())
-            }
-            _ => Phase::Present,
-        };
+        let phase = Phase::of(issue, &details);
         let Composed { stability, circumstances, .. } = *issue.facts.composed();
         let (stated, remark) = (stated(&issue.key).clone(), issue.facts.memo().remark.clone());
         let mut report =

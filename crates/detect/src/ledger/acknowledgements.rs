@@ -10,7 +10,7 @@ use tidegate_event::{Acknowledgement, IssueEvent, IssueKey, Severity, time};
 use super::Ledger;
 use super::entry::Entry;
 
-/// An event of the ledger, and who receives it.
+/// An event of the ledger, with its recipients.
 #[derive(Debug)]
 pub struct Update {
     /// It is the last event of its episode now.
@@ -27,7 +27,7 @@ impl Ledger {
         acknowledgement: Option<Acknowledgement>,
         at: DateTime<Utc>,
     ) -> Option<IssueEvent> {
-        let given = acknowledgement.map(|acknowledgement| (acknowledgement, GivenFor::Issue));
+        let given = acknowledgement.map(|acknowledgement| Given { acknowledgement, given_for: GivenFor::Issue });
         Some(self.acknowledge_as(&Owner::Operator, key, given, at)?.event)
     }
 
@@ -40,11 +40,11 @@ impl Ledger {
         given: Option<Given>,
         at: DateTime<Utc>,
     ) -> Option<Update> {
-        let new = given.as_ref().map(|(acknowledgement, _)| acknowledgement);
+        let new = given.as_ref().map(|given| &given.acknowledgement);
         let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement_of(owner) != new)?;
         entry.last = entry.last.clone().with_given(owner, given).after_response(owner, at);
         // A delayed update keeps its time.
-        entry.last.facts.memo_mut().since_update = Some((entry.last.at - entry.emitted_at).num_milliseconds());
+        entry.last.facts.memo_mut().since_update_ms = Some((entry.last.at - entry.emitted_at).num_milliseconds());
         entry.clock_steps.remove(owner);
         if entry.is_waiting() {
             self.waiting.insert(key.clone());
@@ -80,9 +80,9 @@ impl Entry {
     /// In an update, the corrected date would look like a new acknowledgement.
     pub(super) fn correct_acknowledgements(&self, mut close: IssueEvent) -> IssueEvent {
         for (owner, step) in &self.clock_steps {
-            if let Some((mut given, given_for)) = close.given_by(owner) {
-                given.at = time::truncate(given.at + *step);
-                close = close.with_given(owner, Some((given, given_for)));
+            if let Some(mut given) = close.given_by(owner) {
+                given.acknowledgement.at = time::truncate(given.acknowledgement.at + *step);
+                close = close.with_given(owner, Some(given));
             }
         }
         close

@@ -33,7 +33,11 @@ impl Ledger {
             keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
         }
         let at = round.views.at;
-        let trigger = if before.is_none() { Trigger::FirstRound } else { Trigger::Ordinary };
+        let trigger = match before {
+            None => Trigger::FirstRound,
+            Some(_) if has_new_advice => Trigger::Advice,
+            Some(_) => Trigger::Ordinary,
+        };
         keys.iter().filter_map(|key| self.update(key, trigger, at)).collect()
     }
 

@@ -59,6 +59,14 @@ impl Content {
             && self.composed == *event.facts.composed()
     }
 
+    pub(super) fn pager_summary(&self) -> &str {
+        self.pager.as_ref().map_or(&self.summary, |text| &text.summary)
+    }
+
+    pub(super) fn pager_remedy(&self) -> &Name {
+        self.pager.as_ref().map_or(&self.remedy, |text| &text.remedy)
+    }
+
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
         let bare = IssueEvent::new(key, episode, self.severity, "", at);
@@ -80,7 +88,7 @@ impl Content {
             self;
         event.facts.set_composed(composed);
         let reported = (reported != Reported::default()).then(|| Arc::new(reported));
-        let memo = Memo { reported, remark, pager, since_update: None, ..event.facts.memo().clone() };
+        let memo = Memo { reported, remark, pager, since_update_ms: None, ..event.facts.memo().clone() };
         event.facts.set_memo(memo);
         IssueEvent { key: with_stated(event.key, stated), severity, summary, cause, remedy, evidence, stale, ..event }
     }

@@ -25,21 +25,19 @@ const REWORDED_INTERVAL: TimeDelta = TimeDelta::seconds(30);
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Entry {
     pub(super) last: IssueEvent,
-    /// When the last update was emitted; a remark is none. `last.at` may be in the future if the clock was set back.
+    /// When the last update was emitted. Remarks and acknowledgements do not count. `last.at` may be in the future if the clock was set back.
     pub(super) emitted_at: DateTime<Utc>,
     /// The key of the last finding that has shown the problem. It names the nodes that the texts are about.
     pub(super) subject: IssueKey,
     /// The source of `pending`, or else of `last`. Its severity is the one that the issue shows.
     pub(super) report: Report,
     pub(super) pending: Option<Content>,
-    /// The severity of the findings and since when it is lower than that of the issue.
-    pub(super) lower: Option<(Severity, DateTime<Utc>)>,
+    pub(super) lower: Option<Lower>,
     /// When the settings of its detector have changed, until that has lowered its severity.
     pub(super) reconfigured_at: Option<DateTime<Utc>>,
     /// Whether the issue opened soon after it had closed.
     pub(super) is_unstable: bool,
-    /// Since when the problem of an unstable issue is gone, with the cause of the close.
-    pub(super) gone: Option<(DateTime<Utc>, String)>,
+    pub(super) gone: Option<Gone>,
     /// Whether an event has shown a recovery. Later ones wait up to 30 s, because the value may be near its limit.
     pub(super) has_recovered: bool,
     /// Whether the next finding is an event even if nothing has changed.
@@ -50,11 +48,30 @@ pub(super) struct Entry {
     pub(super) clock_steps: BTreeMap<Owner, TimeDelta>,
 }
 
+/// A severity of the findings that is lower than that of the issue.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Lower {
+    pub(super) severity: Severity,
+    pub(super) since: DateTime<Utc>,
+}
+
+/// The end of the problem of an unstable issue, which may return.
+#[derive(Debug, Clone)]
+pub(super) struct Gone {
+    pub(super) since: DateTime<Utc>,
+    /// The cause for the close.
+    pub(super) cause: String,
+}
+
 impl Entry {
     pub(super) fn new(last: IssueEvent, emitted_at: DateTime<Utc>) -> Self {
         let is_unstable = last.stability() != Stability::Steady;
         let report = Report::of(&last);
-        let gone = if let Phase::Gone(cause) = &report.phase { Some((last.at, cause.clone())) } else { None };
+        let gone = if let Phase::Gone(cause) = &report.phase {
+            Some(Gone { since: last.at, cause: cause.clone() })
+        } else {
+            None
+        };
         Self {
             subject: last.key.clone(),
             last,
@@ -87,9 +104,9 @@ impl Entry {
         for (owner, _) in self.last.acknowledgements() {
             *self.clock_steps.entry(owner).or_default() += step;
         }
-        self.lower.iter_mut().for_each(|(_, since)| *since += step);
+        self.lower.iter_mut().for_each(|lower| lower.since += step);
         self.reconfigured_at.iter_mut().for_each(|at| *at += step);
-        self.gone.iter_mut().for_each(|(since, _)| *since += step);
+        self.gone.iter_mut().for_each(|gone| gone.since += step);
     }
 
     /// Returns the times of the problem after a finding. The start never changes, and the first sign of an end counts.
@@ -148,8 +165,8 @@ impl Entry {
         if is_falling && self.reconfigured_at.take().is_some_and(|since| at - since < LOWER_AFTER) {
             return found;
         }
-        let since = self.lower.map_or(at, |(_, since)| since);
-        self.lower = is_falling.then_some((found, since));
+        let since = self.lower.map_or(at, |lower| lower.since);
+        self.lower = is_falling.then_some(Lower { severity: found, since });
         if is_falling && !self.is_lower(at) { self.last.severity } else { found }
     }
 
@@ -164,33 +181,31 @@ impl Entry {
 
     /// Returns whether the severity has been lower for long enough.
     pub(super) fn is_lower(&self, now: DateTime<Utc>) -> bool {
-        self.lower.is_some_and(|(_, since)| (now - since).abs() >= LOWER_AFTER)
+        self.lower.is_some_and(|lower| (now - lower.since).abs() >= LOWER_AFTER)
     }
 
     /// Returns whether the problem of an unstable issue has been gone for long enough.
     pub(super) fn is_gone(&self, now: DateTime<Utc>) -> bool {
-        self.gone.as_ref().is_some_and(|(since, _)| (now - *since).abs() >= GONE_FOR)
+        self.gone.as_ref().is_some_and(|gone| (now - gone.since).abs() >= GONE_FOR)
     }
 
-    /// Returns whether the last event is long enough ago. The difference counts in both directions, so that updates
-    /// continue after the clock was set back.
-    pub(super) fn is_due(&self, now: DateTime<Utc>, interval: TimeDelta) -> bool {
-        let interval = if self.is_reworded() { interval.min(REWORDED_INTERVAL) } else { interval };
-        now.signed_duration_since(self.emitted_at).abs() >= interval
-            || self.pending.as_ref().is_some_and(|pending| self.is_urgent(pending))
+    /// Returns whether an update is urgent, or the last one is long enough ago. The difference counts in both directions, so that
+    /// updates continue after the clock was set back.
+    pub(super) fn is_due(&self, update: &Content, now: DateTime<Utc>, interval: TimeDelta) -> bool {
+        let interval = if self.is_reworded(update) { interval.min(REWORDED_INTERVAL) } else { interval };
+        now.signed_duration_since(self.emitted_at).abs() >= interval || self.is_urgent(update)
     }
 
-    /// Returns whether the delayed update describes another problem than the last event.
-    fn is_reworded(&self) -> bool {
-        let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.stated.within_limit;
-        let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
-        // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
+    /// Returns whether an update describes another problem than the last event.
+    fn is_reworded(&self, update: &Content) -> bool {
         let key = &self.last.key;
+        if !title::is_known(key) && !update.stated.within_limit {
+            return false;
+        }
         let last = self.last.for_pager();
-        let (summary, remedy) =
-            pending.pager.as_ref().map_or((&pending.summary, &pending.remedy), |text| (&text.summary, &text.remedy));
-        let has_other_edit =
-            *remedy != last.remedy && (SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key));
-        !has_same_wording(&last.summary, summary) || has_other_edit
+        // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
+        let has_exact_remedy = SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key);
+        !has_same_wording(&last.summary, update.pager_summary())
+            || (has_exact_remedy && *update.pager_remedy() != last.remedy)
     }
 }

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueKey, Severity};
+use tidegate_event::IssueKey;
 
 use super::Ledger;
+use super::entry::Lower;
 use super::onsets::Onsets;
 
 /// The timers of a ledger.
 #[derive(Debug)]
 pub struct LedgerTimers {
-    /// The issues whose lower severity has not taken effect yet, each with its start.
-    falls: Vec<(IssueKey, (Severity, DateTime<Utc>))>,
+    /// The issues whose lower severity has not taken effect yet.
+    falls: Vec<(IssueKey, Lower)>,
     /// The unstable issues whose problem is gone, each with the start of its wait for the close.
     recoveries: Vec<(IssueKey, DateTime<Utc>)>,
     /// The recent closes. An issue that returns after one is unstable.
@@ -25,7 +26,7 @@ impl Ledger {
     #[doc(hidden)]
     pub fn timers(&self) -> LedgerTimers {
         let falls = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.lower?))).collect();
-        let recoveries = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.gone.as_ref()?.0)));
+        let recoveries = self.open.iter().filter_map(|(key, entry)| Some((key.clone(), entry.gone.as_ref()?.since)));
         LedgerTimers {
             falls,
             recoveries: recoveries.collect(),
@@ -38,15 +39,15 @@ impl Ledger {
     #[doc(hidden)]
     pub fn resume_timers(&mut self, LedgerTimers { falls, recoveries, closed_at, onsets }: LedgerTimers) {
         self.onsets = onsets;
-        for (key, lower @ (severity, _)) in falls {
-            if let Some(entry) = self.open.get_mut(&key).filter(|entry| severity < entry.last.severity) {
+        for (key, lower) in falls {
+            if let Some(entry) = self.open.get_mut(&key).filter(|entry| lower.severity < entry.last.severity) {
                 entry.lower = Some(lower);
                 self.waiting.insert(key);
             }
         }
         for (key, at) in recoveries {
-            if let Some((since, _)) = self.open.get_mut(&key).and_then(|entry| entry.gone.as_mut()) {
-                *since = at;
+            if let Some(gone) = self.open.get_mut(&key).and_then(|entry| entry.gone.as_mut()) {
+                gone.since = at;
             }
         }
         for (key, at) in closed_at {
@@ -58,7 +59,7 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use tidegate_base::Random;
-    use tidegate_event::{Acknowledgement, IssueEvent};
+    use tidegate_event::{Acknowledgement, IssueEvent, Severity};
 
     use super::*;
     use crate::test_util::{at, node};

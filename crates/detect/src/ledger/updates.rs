@@ -3,7 +3,6 @@
 //! An *update* waits for the update interval, unless it is urgent. A *remark* never waits, and leaves the updates alone: its event has
 //! the content of the last update, and that update's [`PagerText`]. So a pager gets the same requests with and without remarks.
 
-use std::mem::take;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
@@ -21,10 +20,26 @@ use crate::kurrentdb::lenders::can_lend;
 pub(super) enum Trigger {
     /// Any change is an update at once.
     Urgent,
-    /// A finding, or a change of its cluster or its lenders.
+    /// A finding, or a change of its lenders or of its cluster's leader.
     Ordinary,
+    /// A change of the safeguard's advice. Another remedy is then more than a remark.
+    Advice,
     /// The first gossip round. It can change the form of a command, which counts as a remark.
     FirstRound,
+}
+
+/// The consequence of composing an open issue again.
+enum Decision {
+    /// Its last event has the present content.
+    Unchanged,
+    /// Only a remark has changed.
+    Remark(Content),
+    Update(Content),
+    /// The update waits for its time. A changed remark does not.
+    Delay {
+        update: Content,
+        remark: Option<Box<Content>>,
+    },
 }
 
 impl Ledger {
@@ -35,28 +50,40 @@ impl Ledger {
 
     /// Composes an open issue from its report. Returns the event that is due now, and keeps an update that must wait.
     pub(super) fn update(&mut self, key: &IssueKey, trigger: Trigger, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get(key)?;
-        let content = self.compose(&entry.subject, entry.last.episode, &entry.report);
-        let is_urgent = trigger == Trigger::Urgent || entry.must_repeat || entry.is_urgent(&content);
-        let remark = if is_urgent { None } else { self.remark(entry, &content, trigger) };
-        let is_all_in_remark = remark.as_ref() == Some(&content);
-
+        let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
-        entry.has_other_lenders = false;
-        let was_pending = entry.pending.take().is_some();
-        if !take(&mut entry.must_repeat) && content.equals(&entry.last) {
-            return None;
+        (entry.pending, entry.must_repeat, entry.has_other_lenders) = (None, false, false);
+        match decision {
+            Decision::Unchanged => None,
+            Decision::Remark(remark) => self.emit_remark(key, remark, at),
+            Decision::Update(update) => self.emit_update(key, update, at),
+            Decision::Delay { update, remark } => {
+                entry.pending = Some(update);
+                self.waiting.insert(key.clone());
+                remark.and_then(|remark| self.emit_remark(key, *remark, at))
+            }
         }
-        if is_all_in_remark && !was_pending {
-            return self.emit_remark(key, content, at);
+    }
+
+    fn decide(&self, entry: &Entry, trigger: Trigger, at: DateTime<Utc>) -> Decision {
+        let present = self.compose(&entry.subject, entry.last.episode, &entry.report);
+        if present.equals(&entry.last) && !entry.must_repeat {
+            return Decision::Unchanged;
         }
-        entry.pending = Some(content);
-        self.waiting.insert(key.clone());
-        // If the remark's event had the delayed update too, a pager would never get that.
-        if is_urgent || is_all_in_remark || entry.is_due(at, self.update_interval) {
-            return self.emit_pending(key, at);
+        if trigger == Trigger::Urgent || entry.must_repeat || entry.is_urgent(&present) {
+            return Decision::Update(present);
         }
-        self.emit_remark(key, remark?, at)
+        // The event of a remark has the present state of the cluster. If that is more than a remark, a pager would never get it.
+        let has_news = || {
+            entry.pending.is_some()
+                || (trigger == Trigger::Advice && *present.pager_remedy() != entry.last.for_pager().remedy)
+        };
+        match self.remark(entry, &present, trigger) {
+            Some(remark) if remark == present && has_news() => Decision::Update(present),
+            Some(remark) if remark == present => Decision::Remark(remark),
+            _ if entry.is_due(&present, at, self.update_interval) => Decision::Update(present),
+            remark => Decision::Delay { update: present, remark: remark.map(Box::new) },
+        }
     }
 
     /// Returns the content of the last event with the present remarks, if they have changed. `present` has no urgent change.
@@ -70,22 +97,24 @@ impl Ledger {
 
     /// Returns the delayed update of an issue now, if there is one.
     pub fn emit_pending(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get_mut(key)?;
-        let event = entry.pending.take()?.into_next(&entry.last, at);
+        let update = self.open.get_mut(key)?.pending.take()?;
+        self.emit_update(key, update, at)
+    }
+
+    fn emit_update(&mut self, key: &IssueKey, update: Content, at: DateTime<Utc>) -> Option<IssueEvent> {
+        let event = update.into_next(&self.open.get(key)?.last, at);
         let event = self.record(event, at);
         self.update_borrowers(key);
         Some(event)
     }
 
     fn emit_remark(&mut self, key: &IssueKey, mut remark: Content, at: DateTime<Utc>) -> Option<IssueEvent> {
-        let entry = self.open.get_mut(key)?;
-        let (pending, emitted_at) = (entry.pending.take(), entry.emitted_at);
-        let text = PagerText::of(&entry.last);
+        let Entry { ref last, emitted_at, .. } = *self.open.get(key)?;
+        let text = PagerText::of(last);
         remark.pager = Some(Arc::new(PagerText { remark_events: text.remark_events.saturating_add(1), ..text }));
-        let mut event = remark.into_next(&entry.last, at);
-        event.facts.memo_mut().since_update = Some((event.at - emitted_at).num_milliseconds());
+        let mut event = remark.into_next(last, at);
+        event.facts.memo_mut().since_update_ms = Some((event.at - emitted_at).num_milliseconds());
         let event = self.record(event, emitted_at);
-        self.open.get_mut(key)?.pending = pending;
         self.update_borrowers(key);
         Some(event)
     }
@@ -107,31 +136,34 @@ impl Ledger {
         }
     }
 
-    /// Records `event` as the last of its episode.
+    /// Records `event` as the last of its episode. `emitted_at`: the time of its last update.
     pub(super) fn record(&mut self, mut event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
         if let Some(offset) = self.clock_offset {
             let at = event.at - offset;
             let received_at = self.open.get(&event.key).map_or(at, |entry| steady_times(&entry.last).received_at);
             set_steady_times(&mut event, SteadyTimes { received_at, at });
         }
-        if event.is_closed() {
-            if let Some(entry) = self.open.remove(&event.key) {
-                event = entry.correct_acknowledgements(event);
-            }
-            self.waiting.remove(&event.key);
-            self.closed.insert(event.episode);
-            self.onsets.record_close(&event.key, event.at);
-            return event;
+        if event.is_closed() { self.record_close(event) } else { self.record_open(event, emitted_at) }
+    }
+
+    fn record_close(&mut self, mut event: IssueEvent) -> IssueEvent {
+        if let Some(entry) = self.open.remove(&event.key) {
+            event = entry.correct_acknowledgements(event);
         }
-        let new = || Entry::new(event.clone(), emitted_at);
-        let entry = self.open.entry(event.key.clone()).or_insert_with(new);
+        self.waiting.remove(&event.key);
+        self.closed.insert(event.episode);
+        self.onsets.record_close(&event.key, event.at);
+        event
+    }
+
+    fn record_open(&mut self, event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
+        let entry = self.open.entry(event.key.clone()).or_insert_with(|| Entry::new(event.clone(), emitted_at));
         if entry.last.severity != event.severity {
             entry.lower = None;
         }
         entry.last = event.clone();
         entry.has_recovered |= event.is_recovered();
         entry.emitted_at = emitted_at;
-        entry.pending = None;
         if entry.is_waiting() {
             self.waiting.insert(event.key.clone());
         }

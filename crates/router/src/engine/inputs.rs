@@ -17,7 +17,7 @@ use crate::intake_queue::Input;
 
 impl Engine {
     /// Processes an input. Its effects are saved together.
-    pub(super) fn take(&mut self, input: Input) {
+    pub(super) fn accept_input(&mut self, input: Input) {
         self.follow_clock();
         let mut lines = Lines::default();
         match input {
@@ -57,7 +57,7 @@ impl Engine {
     pub(super) fn take_queued(&mut self, inbox: &mut mpsc::Receiver<Input>) {
         for _ in 0..inbox.len() {
             let Ok(input) = inbox.try_recv() else { break };
-            self.take(input);
+            self.accept_input(input);
         }
     }
 

@@ -32,7 +32,7 @@ use tidegate_detect::internal::{CoverageTracker, Deployment, Fallback, writer};
 use tidegate_detect::{
     ClusterRound, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
 };
-use tidegate_event::internal::{Audience, NodeAgent, SUPPLY, Trace, as_raised, is_built_in_metric, with_identity};
+use tidegate_event::internal::{Audience, NodeAgent, SUPPLY, Trace, as_raised, is_built_in_metric, with_values_of};
 use tidegate_event::{
     ClusterChange, ControlPlaneEvent, Event, IssueEvent, IssueKey, LogRecord, Name, Notification, Origin, Resource,
     Sample, Signal,
@@ -447,7 +447,7 @@ impl Issues {
 
     fn own_key(&self, key: IssueKey) -> IssueKey {
         let identity = self.shard.key(key.clone(), &self.ledger);
-        if identity == key { key } else { with_identity(&key, identity) }
+        if identity == key { key } else { with_values_of(identity, &key) }
     }
 
     /// Returns the change that saves the configured and the retired resources.

@@ -19,7 +19,7 @@ use super::integrations::Integrations;
 use super::issues::plain;
 use crate::guard::panic_message;
 use crate::lease::LeaseWatch;
-use crate::listener_task::{Connection, ConnectionKey, ListenerTask, Owner, Target};
+use crate::listener_task::{Connection, ConnectionKey, ConnectionOwner, ListenerTask, Target};
 use crate::{Handle, Integration, LISTENER_UNAVAILABLE};
 
 /// How long a connection fails until the issue opens.
@@ -141,7 +141,7 @@ impl Listeners {
             key
         });
         let keys: Vec<ConnectionKey> = before.into_iter().chain(after).collect();
-        for key in keys.iter().filter(|key| key.owner == Owner::Operator) {
+        for key in keys.iter().filter(|key| key.owner == ConnectionOwner::Operator) {
             // Tenants may join or leave the operator's connection.
             let same_name =
                 self.members.range(key..).map(|(other, _)| other).take_while(|other| other.name == key.name);
@@ -172,15 +172,17 @@ impl Listeners {
 
     /// Returns the integration that runs a connection; `None` if there is none, or the operator's connection serves them.
     fn runner(&self, key: &ConnectionKey) -> Option<(&Name, &Member)> {
-        let operator = ConnectionKey { name: key.name.clone(), owner: Owner::Operator };
+        let operator = ConnectionKey { name: key.name.clone(), owner: ConnectionOwner::Operator };
         if self.guests(&operator).contains(key) { None } else { self.members.get(key)?.first_key_value() }
     }
 
     /// Returns the keys of the tenants that have the same tokens as one of the operator's integrations on a connection.
     fn guests(&self, key: &ConnectionKey) -> BTreeSet<ConnectionKey> {
-        let (Some(members), Owner::Operator) = (self.members.get(key), &key.owner) else { return BTreeSet::new() };
+        let (Some(members), ConnectionOwner::Operator) = (self.members.get(key), &key.owner) else {
+            return BTreeSet::new();
+        };
         let tokens = members.values().filter_map(|member| member.tokens);
-        tokens.map(|hash| ConnectionKey { name: key.name.clone(), owner: Owner::Tokens(hash) }).collect()
+        tokens.map(|hash| ConnectionKey { name: key.name.clone(), owner: ConnectionOwner::Tokens(hash) }).collect()
     }
 
     fn start(&mut self, key: ConnectionKey, integration: Name, Member { sink, listener, .. }: Member) {
@@ -281,9 +283,9 @@ fn member(integration: &Integration) -> Option<(ConnectionKey, Member)> {
         None
     })?;
     let owner = match (integration.subscription().isolated_tenant(), tokens) {
-        (None, _) => Owner::Operator,
-        (Some(_), Some(hash)) => Owner::Tokens(hash),
-        (Some(tenant), None) => Owner::Tenant(tenant.clone()),
+        (None, _) => ConnectionOwner::Operator,
+        (Some(_), Some(hash)) => ConnectionOwner::Tokens(hash),
+        (Some(tenant), None) => ConnectionOwner::Tenant(tenant.clone()),
     };
     Some((ConnectionKey { name, owner }, Member { sink: Arc::clone(sink), listener, tokens }))
 }

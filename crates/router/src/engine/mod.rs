@@ -8,10 +8,10 @@
 //! the engine passes them on. The components own the following:
 //!
 //! - `Sources`: the tasks and positions of the sources.
-//! - `Issues`: the detectors, the coverage, the ledger, the alerts from other programs, and the known notifications.
+//! - `Issues`: the detectors, the coverage, the ledger with the acknowledgements, the alerts from other programs, and the known notifications.
 //! - `History`: the closed episodes with their worst states and stories, the daily figures, and the evidence.
 //! - `Mutes`: the mutes, maintenance windows and expired silences.
-//! - `Integrations`: the pipeline, the lanes, the sink calls, and the responses of isolated tenants.
+//! - `Integrations`: the pipeline, the lanes and the sink calls, for the operator and for each isolated tenant.
 //! - `Additions`: the names of the sources and integrations that the handle has added. After a restart, the engine keeps their
 //!   state, as in a takeover, until they are added again.
 //! - `Listeners`: the connections on which people respond to alerts.
@@ -39,6 +39,7 @@ mod responses;
 mod services;
 mod sources;
 mod start;
+mod stop;
 mod storage;
 mod tick;
 mod timers;
@@ -47,8 +48,9 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use futures_util::FutureExt as _;
-use tidegate_delivery::{later, sooner};
+use tidegate_delivery::sooner;
 use tidegate_detect::ClusterRounds;
+use tidegate_event::{IssueEvent, Name};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -67,7 +69,7 @@ use self::mutes::Mutes;
 pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
 pub(crate) use self::storage::StoreLocation;
-use self::storage::{Ended, LAST_SAVE, Settled, Storage, store_issue};
+use self::storage::{Ended, Settled, Storage};
 use self::timers::NamedTimers;
 pub(crate) use self::timers::TimerSlot;
 use crate::handle::Request;
@@ -165,16 +167,16 @@ impl Engine {
                     self.answer(request, &mut channels.inbox).await;
                     has_answered = true;
                 }
-                ended = self.storage.ended() => self.written(ended),
+                ended = self.storage.ended() => self.finish_write(ended),
                 _ = channels.inbox.recv_many(&mut inputs, INPUTS), if has_room => {
-                    inputs.drain(..).for_each(|input| self.take(input));
+                    inputs.drain(..).for_each(|input| self.accept_input(input));
                 }
-                Some(finished) = self.integrations.finished() => self.finish(finished),
+                Some(finished) = self.integrations.finished() => self.finish_task(finished),
                 () = tokio::time::sleep_until(wake) => {}
             }
             // Inputs must not delay the tasks that have ended meanwhile.
             while let Some(finished) = self.integrations.try_finished() {
-                self.finish(finished);
+                self.finish_task(finished);
             }
         }
         tracing::debug!("the router is stopping");
@@ -183,7 +185,7 @@ impl Engine {
         channels.inbox.close();
         channels.requests.close();
         while channels.inbox.recv_many(&mut inputs, INPUTS).await > 0 {
-            inputs.drain(..).for_each(|input| self.take(input));
+            inputs.drain(..).for_each(|input| self.accept_input(input));
         }
         self.stop(grace).await
     }
@@ -193,73 +195,16 @@ impl Engine {
         // The calls of the sinks may wait for this thread.
         tokio::task::yield_now().await;
         while let Some(ended) = self.storage.ended().now_or_never() {
-            self.written(ended);
+            self.finish_write(ended);
         }
         for _ in 0..inbox.len().min(INPUTS) {
             if self.storage.has_room()
                 && let Ok(input) = inbox.try_recv()
             {
-                self.take(input);
+                self.accept_input(input);
             }
         }
         self.act_and_remove().await;
-    }
-
-    /// Delivers until everything is sent or the grace period is over, and saves the rest.
-    async fn stop(&mut self, grace: Duration) -> Result<Leftover, RouterError> {
-        if self.storage.begin_stop() {
-            // The issue may have been sent without being saved. Nobody would close it later.
-            let cause = self.storage.location().cause_of_stop();
-            self.step(|engine| engine.issues.close_own(store_issue::key(), &cause));
-        }
-        if !self.integrations.is_handing_over() {
-            // A short program may never run again.
-            self.step(|engine| engine.issues.close_cleared());
-            if self.is_volatile {
-                self.prepare_last_stop();
-            }
-        }
-        self.save_progress(true);
-        self.storage.add(self.issues.take_unsaved_catalog());
-        self.storage.add(self.history.take_review());
-        let mut end = self.storage.end_of_bulk().await;
-        let deadline = later(self.clocks.steady.now(), grace);
-        self.integrations.begin_stop(later(self.clocks.steady.now(), grace / 2));
-        let mut delivered_at = None;
-        loop {
-            let wake = self.act_and_remove().await;
-            let now = self.clocks.steady.now();
-            end = end.map(|end| end.max(self.storage.written_to()));
-            if now >= deadline || self.integrations.is_flushed(end, now) {
-                let is_written = self.storage.is_saved() && !self.storage.has_unwritten_lines();
-                if is_written || now >= later(*delivered_at.get_or_insert(now), LAST_SAVE) {
-                    break;
-                }
-                self.storage.flush();
-            }
-            tokio::select! {
-                biased;
-                ended = self.storage.ended() => self.written(ended),
-                Some(finished) = self.integrations.finished() => self.finish(finished),
-                () = tokio::time::sleep_until(wake.min(Instant::now() + Duration::from_millis(100))) => {}
-            }
-        }
-        if !self.storage.is_saved() {
-            let context = "the router was stopped while a store failed; unacknowledged events are not saved";
-            return Err(self.stop_error(RouterErrorKind::Store, context));
-        }
-        Ok(self.integrations.leftover(end, |issue| self.issues.is_cleared(issue), self.clocks.steady.now()))
-    }
-
-    /// Sends what would otherwise wait for a later run, which will not have this state.
-    fn prepare_last_stop(&mut self) {
-        self.step(|engine| engine.issues.close_recovering());
-        self.integrations.end_waits();
-        // Their problems still exist, so a close would be false.
-        let issues = self.issues.ledger().open().count();
-        if issues > 0 && self.integrations.all().next().is_some() {
-            tracing::warn!(issues, "stopping without a state folder; alerts that were sent for open issues stay open");
-        }
     }
 
     fn stop_error(&self, kind: RouterErrorKind, context: &str) -> RouterError {
@@ -271,6 +216,7 @@ impl Engine {
         if effects.is_empty() {
             return;
         }
+        // The reports become events, so this comes first.
         self.issues.take_reports(&mut effects);
         for update in &effects.delayed {
             self.history.add_delayed(update);
@@ -281,13 +227,9 @@ impl Engine {
             // A later start closes an issue only if it knows that its resource was configured.
             self.storage.add(self.issues.take_unsaved_catalog());
         }
+        // The history needs the deliveries from before the event, so it comes before the pipeline.
         for event in effects.events.iter().chain(&effects.group_events) {
-            let standings = self.integrations.standings_at_close(event);
-            self.storage.add(self.history.record(event, standings, effects.log_source.as_ref()));
-            self.issue_counts.invalidate();
-            self.mutes.observe(event);
-            self.has_service_change |= services::is_stream(event);
-            self.integrations.keep_for_absent(event);
+            self.record(event, effects.log_source.as_ref());
         }
         for (member, integration) in &effects.held_members {
             self.storage.add(self.history.record_delivery(member, integration, self.issues.ledger()));
@@ -305,6 +247,16 @@ impl Engine {
         if effects.needs_save {
             self.storage.request_save();
         }
+    }
+
+    /// Adds an event of an issue or a group to the next save, and informs the components that follow the open issues.
+    fn record(&mut self, event: &IssueEvent, log_source: Option<&Name>) {
+        let standings = self.integrations.standings_at_close(event);
+        self.storage.add(self.history.record(event, standings, log_source));
+        self.issue_counts.invalidate();
+        self.mutes.observe(event);
+        self.has_service_change |= services::is_stream(event);
+        self.integrations.keep_for_absent(event);
     }
 
     /// Runs a step of a component, and applies its results.
@@ -368,11 +320,13 @@ impl Engine {
         wake
     }
 
-    fn finish(&mut self, finished: Finished) {
+    /// Records the end of a call of a sink, or of a read.
+    fn finish_task(&mut self, finished: Finished) {
         self.step(|engine| engine.integrations.finish(finished, engine.issues.latest()));
     }
 
-    fn written(&mut self, ended: Ended) {
+    /// Records the end of a save, or of a write to the bulk log.
+    fn finish_write(&mut self, ended: Ended) {
         match self.storage.settle(ended) {
             Settled::Saved => {
                 self.confirm_saved_requests();

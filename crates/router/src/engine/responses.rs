@@ -5,22 +5,32 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{TenantPipeline, with_listed};
-use tidegate_event::internal::{GivenFor, Owner};
+use tidegate_event::internal::{Given, GivenFor, Owner};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Name};
 
+use super::effects::Effects;
 use super::issues::{AcknowledgementChange, Episodes};
 use super::storage::{ACKNOWLEDGEMENT_STAYS, Requested};
 use super::{Engine, services};
 use crate::{RouterError, RouterErrorKind};
 
 const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
-const ONE_BY_ONE: &str =
-    "these alerts were not acknowledged as a group; take them back one by one, or with `ack --undo --all`";
+const OF_MEMBER: &str = "the group shows the acknowledgement of a single alert; take it back on that alert";
 
 /// The acknowledgement of one owner for one issue, before a request changes it.
 pub(crate) struct Target {
     pub(super) owner: Owner,
     pub(super) issue: IssueEvent,
+}
+
+impl Target {
+    fn given(&self) -> Option<Given> {
+        self.issue.given_by(&self.owner)
+    }
+
+    fn is_for(&self, subject: GivenFor) -> bool {
+        self.given().is_some_and(|given| given.given_for == subject)
+    }
 }
 
 impl Engine {
@@ -31,29 +41,42 @@ impl Engine {
         change: &AcknowledgementChange,
         tenant: Option<&str>,
     ) -> Result<Requested, RouterError> {
-        let (owner, now) = (TenantPipeline::owner(tenant), self.clocks.machine.now());
+        let owner = TenantPipeline::owner(tenant);
         let issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
         let group = self.integrations.group_of(episodes);
-        let named = match (episodes, group) {
+        let requested = match (episodes, group) {
             (Episodes::One(..), None) => issues.first().map(|issue| issue.episode),
             _ => None,
         };
         let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.party(&owner));
-        change.validate(now)?;
-        let (targets, given) = match change {
-            AcknowledgementChange::Give(new) => {
-                let given_for = group.map_or(GivenFor::Issue, GivenFor::Group);
-                (to_give(issues, named, &owner, new), Some((self.issues.with_default_end(new.clone(), now), given_for)))
-            }
-            AcknowledgementChange::TakeBack(_) => (to_take_back(&issues, group, &owner)?, None),
+        change.validate(self.clocks.machine.now())?;
+        let (targets, effects) = match change {
+            AcknowledgementChange::Give(new) => self.give(to_give(issues, requested, &owner, new), new, group)?,
+            AcknowledgementChange::TakeBack(author) => self.take_back(to_take_back(&issues, group, &owner)?, author)?,
         };
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        let mut effects = self.issues.acknowledge(&targets, given.as_ref(), now);
-        if let AcknowledgementChange::TakeBack(author) = change {
-            effects.changes.extend(self.history.take_back(&effects.events, author));
-        }
         self.apply(effects);
         Ok(Requested::Acknowledgement(targets))
+    }
+
+    fn give(
+        &mut self,
+        targets: Vec<Target>,
+        new: &Acknowledgement,
+        group: Option<EpisodeId>,
+    ) -> Result<(Vec<Target>, Effects), RouterError> {
+        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+        let now = self.clocks.machine.now();
+        let acknowledgement = self.issues.with_default_end(new.clone(), now);
+        let given = Given { acknowledgement, given_for: group.map_or(GivenFor::Issue, GivenFor::Group) };
+        let effects = self.issues.acknowledge(&targets, Some(&given), now);
+        Ok((targets, effects))
+    }
+
+    fn take_back(&mut self, targets: Vec<Target>, author: &str) -> Result<(Vec<Target>, Effects), RouterError> {
+        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+        let mut effects = self.issues.acknowledge(&targets, None, self.clocks.machine.now());
+        effects.changes.extend(self.history.take_back(&effects.events, author));
+        Ok((targets, effects))
     }
 
     /// Undoes a request that could not be saved.
@@ -66,8 +89,7 @@ impl Engine {
     /// Saves an event in which only the response of a tenant has changed, and passes it to that tenant.
     pub(super) fn apply_response(&mut self, tenant: Name, mut event: IssueEvent) {
         // A later event of the same step has this response too.
-        let last = self.issues.ledger().find_episode(&event.key, event.episode);
-        if last.is_none_or(|last| last.sequence != event.sequence) {
+        if !self.issues.ledger().is_last(&event) {
             return;
         }
         self.history.add_problems(std::slice::from_mut(&mut event), self.issues.ledger());
@@ -78,10 +100,10 @@ impl Engine {
     }
 }
 
-/// Returns the acknowledgements that a `new` one sets or replaces. It replaces another person's only on the issue that is `named`.
-fn to_give(issues: Vec<IssueEvent>, named: Option<EpisodeId>, owner: &Owner, new: &Acknowledgement) -> Vec<Target> {
+/// Returns the acknowledgements that a `new` one sets or replaces. It replaces another person's only on the `requested` issue itself.
+fn to_give(issues: Vec<IssueEvent>, requested: Option<EpisodeId>, owner: &Owner, new: &Acknowledgement) -> Vec<Target> {
     let applies = |issue: &IssueEvent| {
-        let may_replace = |old: &Acknowledgement| named == Some(issue.episode) || old.author == new.author;
+        let may_replace = |old: &Acknowledgement| requested == Some(issue.episode) || old.author == new.author;
         issue.seen_by(owner).acknowledgement().is_none_or(|old| may_replace(old) && replaces(new, old))
     };
     issues.into_iter().filter(applies).map(|issue| Target { owner: owner.clone(), issue }).collect()
@@ -105,30 +127,27 @@ fn to_take_back(issues: &[IssueEvent], group: Option<EpisodeId>, by: &Owner) -> 
         let owners = issue.acknowledgements().map(|(owner, _)| owner).filter(|owner| is_operator || owner == by);
         targets.extend(owners.map(|owner| Target { owner, issue: issue.clone() }));
     }
-    if let Some(group) = group {
-        let is_acknowledged = issues.iter().all(|issue| issue.seen_by(by).acknowledgement().is_some());
-        targets = given_for_group(targets, group, is_acknowledged)?;
+    // A group with one member stands for that issue.
+    if let (Some(group), [_, _, ..]) = (group, issues) {
+        let shows_acknowledgement = issues.iter().all(|issue| issue.seen_by(by).acknowledgement().is_some());
+        targets = of_group(targets, group, shows_acknowledgement)?;
     }
     // The operator's event comes last, so that a tenant does not see its own acknowledgement in it.
     targets.sort_by_key(|target| target.owner == Owner::Operator);
     Ok(targets)
 }
 
-/// Selects the acknowledgements that a group has given, and those from before the upgrade. `is_acknowledged`: each member has one.
-///
-/// A chat and a pager have separate groups for the same alerts. So a group that has given none ends those of the group that it shows.
-fn given_for_group(mut all: Vec<Target>, group: EpisodeId, is_acknowledged: bool) -> Result<Vec<Target>, RouterError> {
-    let given = |target: &Target| target.issue.given_by(&target.owner);
-    let is_for = |target: &Target, kinds: &[GivenFor]| given(target).is_some_and(|(_, it)| kinds.contains(&it));
-    let own: Vec<_> =
-        all.extract_if(.., |target| is_for(target, &[GivenFor::Group(group), GivenFor::Unknown])).collect();
-    if !own.is_empty() || !is_acknowledged {
-        return Ok(own);
+/// Selects the acknowledgements that end with the take-back of a group.
+fn of_group(mut all: Vec<Target>, group: EpisodeId, shows_acknowledgement: bool) -> Result<Vec<Target>, RouterError> {
+    let is_own = |target: &Target| target.is_for(GivenFor::Group(group)) || target.is_for(GivenFor::Unknown);
+    if all.iter().any(is_own) || !shows_acknowledgement {
+        all.retain(is_own);
+        return Ok(all);
     }
-    match all.iter().filter_map(given).max_by_key(|(acknowledgement, _)| acknowledgement.at) {
-        Some((_, shown @ GivenFor::Group(_))) => {
-            Ok(all.into_iter().filter(|target| is_for(target, &[shown])).collect())
-        }
-        _ => Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, ONE_BY_ONE)),
+    // A chat and a pager have separate groups for the same alerts, and each shows the latest acknowledgement of its members.
+    match all.iter().filter_map(Target::given).max_by_key(|given| given.acknowledgement.at).map(|given| given.given_for)
+    {
+        Some(other @ GivenFor::Group(_)) => Ok(all.into_iter().filter(|target| target.is_for(other)).collect()),
+        _ => Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_MEMBER)),
     }
 }

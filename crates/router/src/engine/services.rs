@@ -45,7 +45,7 @@ impl Engine {
         let mut listed = Vec::new();
         for owner in owners {
             let given = |issue: &IssueEvent| {
-                issue.given_by(&owner).filter(|(given, _)| given.until.is_none_or(|end| now < end))
+                issue.given_by(&owner).filter(|given| given.acknowledgement.until.is_none_or(|end| now < end))
             };
             let handled = stalled().filter(|issue| given(issue).is_some());
             let others = stalled().filter(|issue| issue.seen_by(&owner).acknowledgement().is_none());

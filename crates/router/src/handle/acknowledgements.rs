@@ -78,7 +78,8 @@ impl Handle {
     /// acknowledged on their own stay so.
     ///
     /// # Errors
-    /// When that applies to all members ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the episode
+    /// When a group has given no acknowledgement, and shows that of a single member
+    /// ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the episode
     /// is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
     pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
         self.take_back(Episodes::One(episode, Severity::Critical), &author.into()).await

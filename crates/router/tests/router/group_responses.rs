@@ -5,7 +5,7 @@ use tidegate_router::{RouteSettings, RouterErrorKind};
 use tidegate_store::{Change, Space, StateStore};
 
 use crate::acknowledgements::{lasting, with_settings};
-use crate::alerts::{last, submit};
+use crate::alerts::{ending, last, submit};
 use crate::mock_sink::MockSink;
 use crate::world::{Running, World, run, wait};
 
@@ -91,6 +91,15 @@ async fn group_takes_back_the_acknowledgement_that_it_shows_from_another_group()
     scene.acknowledge(scene.group(1), "ben").await;
     assert_eq!(scene.take_back(scene.group(0)).await, Ok(()));
     assert_eq!(scene.authors().await, ["anna", "", ""]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_with_one_member_stands_for_that_issue() {
+    let scene = Scene::new().await;
+    submit(&scene.router, &["b", "c"].map(|node| ending(&scene.world, &lasting(&scene.world, node), 0)).each_ref())
+        .await;
+    scene.acknowledge(scene.members().await[0].episode, "anna").await;
+    assert_eq!((scene.take_back(scene.group(0)).await, scene.authors().await), (Ok(()), vec![String::new()]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -150,6 +150,20 @@ async fn accepted_end_or_acknowledgement_does_not_show_that_a_service_accepts_al
 }
 
 #[tokio::test(start_paused = true)]
+async fn probe_resumes_the_heartbeat_after_a_notification_has_become_a_dead_letter() {
+    let (world, sink, router) = start().await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    sink.always(Response::RejectIf(|event| matches!(event, Event::Notification(_))));
+    router.publish(world.notification("n", 0)).await;
+    wait(1).await;
+    assert!(!can_deliver(&router).await);
+    router.publish(world.level("a", 0.1)).await;
+    wait(60).await;
+    assert_eq!((letters(&world), can_deliver(&router).await), (1, true));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_higher_severity_does_not_wait_for_a_rejected_event() {
     let (world, sink, router) = start().await;
     sink.next([Response::Reject; 2]);

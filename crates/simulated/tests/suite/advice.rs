@@ -240,6 +240,19 @@ fn a_crash_loop_has_one_comeback_until_a_process_runs_twice_as_long() {
 }
 
 #[test]
+fn a_node_is_back_again_30_s_after_one_restart() {
+    let mut site = Site::new();
+    site.end(0, FULL_DISK);
+    for run in [240, 40] {
+        site.run(10);
+        site.start(0);
+        site.run(run);
+        assert!(site.is_back("node-fatal"), "{run}");
+        site.processes[0] = None;
+    }
+}
+
+#[test]
 fn a_process_that_survives_its_fatal_error_is_not_back() {
     let mut site = Site::new();
     site.log(0, LogLevel::Fatal, "Something has failed");

@@ -56,7 +56,8 @@ pub(super) async fn open_issues(handle: &Handle) -> Result<Vec<IssueEvent>, Stri
 
 async fn apply_to_group(handle: &Handle, group: &IssueEvent, request: &Request) -> Result<(), String> {
     let members = handle.members(group.episode).await.map_err(|error| chain(&error))?;
-    if request.undo && !members.is_empty() {
+    // With `--all`, the members are a selection.
+    if request.undo && !request.all {
         return handle
             .unacknowledge(group.episode, &*request.acknowledgement.author)
             .await

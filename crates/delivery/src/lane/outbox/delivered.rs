@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{Circumstances, stated, with_agent, with_identity};
+use tidegate_event::internal::{Circumstances, stated, with_agent, with_values_of};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 
@@ -144,7 +144,7 @@ impl Delivered {
 
     /// Returns the key under which the destination has an issue.
     pub(crate) fn alert_key(&self, issue: &IssueKey) -> IssueKey {
-        let first = self.first_key().map(|first| with_identity(issue, first.clone()));
+        let first = self.first_key().map(|first| with_values_of(first.clone(), issue));
         with_agent(first.unwrap_or_else(|| issue.clone()), self.agent)
     }
 

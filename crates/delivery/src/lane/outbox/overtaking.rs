@@ -16,7 +16,14 @@ pub(super) enum Overtaking {
     /// The last episode has the next attempt.
     Next,
     /// The service has accepted the last episode, so a rejection of the close is final.
-    Passed(Box<(Ended, Option<Receipt>)>),
+    Passed(Box<Passed>),
+}
+
+/// The accepted delivery of the last episode. It counts once the closes before it are given up.
+#[derive(Debug)]
+pub(super) struct Passed {
+    pub(super) ended: Ended,
+    pub(super) receipt: Option<Receipt>,
 }
 
 impl Entry {
@@ -53,7 +60,7 @@ impl Entry {
     pub(super) fn has_passed(&self) -> bool {
         let Overtaking::Passed(passed) = &self.overtaking else { return false };
         let pending = self.episodes.last().and_then(|last| last.pending.as_ref());
-        pending.is_some_and(|pending| pending.identity() == passed.0.waiting.identity())
+        pending.is_some_and(|pending| pending.identity() == passed.ended.waiting.identity())
     }
 
     fn has_due_successor(&self, now: DateTime<Utc>) -> bool {

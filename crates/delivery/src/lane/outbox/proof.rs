@@ -3,7 +3,7 @@
 //! The rejection of a new [`Page`] makes its episode *unproven*, until the service accepts that episode or a later alert that needs
 //! attention. The retries of that page need no further proof, so one invalid alert does not keep the heartbeat paused.
 //!
-//! An unproven episode still counts after its end. If no other request follows, a successful probe is enough.
+//! An unproven episode still counts after its end, and while it is held. If no other request follows then, a successful probe is enough.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use tidegate_event::internal::stable_hash;
 use tidegate_event::{Event, GroupedAlert, IssueEvent, Severity};
 use tidegate_sink::{Outcome, Profile};
 
-use super::{Delivered, Outbox};
+use super::{Delivered, Outbox, Progress};
 use crate::lane::{Stamp, Ticket};
 
 /// The proof that the service of an outbox accepts alerts.
@@ -179,10 +179,13 @@ impl Outbox {
         self.proof.unproven.count > 0
     }
 
-    /// Returns whether there are unproven episodes, and all of them have ended.
+    /// Returns whether a proof is missing, and the destination lacks no event of an open, unheld issue because of that.
     pub(in crate::lane) fn awaits_probe(&self) -> bool {
-        let mut rejected = self.all_episodes().filter_map(|progress| progress.delivered().rejected.as_ref());
-        self.lacks_proof() && !rejected.any(|rejected| self.proof.is_unproven(rejected))
+        let is_outdated = |progress: Progress<'_>| {
+            let is_unproven = progress.delivered().rejected.as_ref().is_some_and(|it| self.proof.is_unproven(it));
+            is_unproven && progress.key().is_some() && progress.is_rejected() && !progress.is_held()
+        };
+        self.lacks_proof() && !self.all_episodes().any(is_outdated)
     }
 
     /// Records a successful probe. It sends no alert, so the next rejection of each unproven episode needs a proof again.

@@ -16,7 +16,7 @@ const LONGEST_WAIT: Duration = Duration::from_mins(1);
 /// The wait of a page that is a dead letter grows in steps of `LONGEST_WAIT`, up to this time.
 const LONGEST_PAGE_WAIT: Duration = Duration::from_mins(15);
 
-/// The entries whose last attempt was rejected.
+/// The entries whose last attempt was rejected, by their index in the outbox.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rejections {
     all: BTreeMap<usize, Rejection>,
@@ -50,6 +50,21 @@ pub(super) enum AfterRejection {
     DeadLetter,
 }
 
+impl Rejection {
+    /// Returns whether enough events have passed to rule out a quota: one for this entry, and one for each of the `others` that
+    /// are rejected now or have waited with it. `accepted`: the number of all accepted events.
+    fn concerns_event(&self, accepted: u64, others: usize) -> bool {
+        accepted.saturating_sub(self.earlier) >= self.most_waiting.max(others + 1) as u64
+    }
+
+    /// Counts a wait, and returns its length. `waiting`: the number of entries that wait.
+    fn next_wait(&mut self, waiting: usize) -> Duration {
+        let steps = u32::try_from(waiting + self.waits).unwrap_or(u32::MAX);
+        self.waits += 1;
+        WAIT.saturating_mul(steps).min(LONGEST_WAIT)
+    }
+}
+
 impl Rejections {
     pub(super) fn is_next_plain(&self, entry: usize) -> bool {
         self.all.get(&entry).is_some_and(|rejection| rejection.is_next_plain)
@@ -78,19 +93,17 @@ impl Rejections {
         let others = self.all.len() - usize::from(self.all.contains_key(&entry));
         let rejection =
             self.all.entry(entry).or_insert(Rejection { is_next_plain: false, earlier, most_waiting: 0, waits: 0 });
+        // The full and the plain text take turns.
         rejection.is_next_plain = !rejection.is_next_plain;
         if rejection.is_next_plain {
             return AfterRejection::SendPlain;
         }
         self.waiting.insert(entry);
         rejection.most_waiting = rejection.most_waiting.max(self.waiting.len());
-        let passed = accepted.saturating_sub(rejection.earlier);
-        if passed >= rejection.most_waiting.max(others + 1) as u64 {
+        if rejection.concerns_event(accepted, others) {
             return AfterRejection::DeadLetter;
         }
-        let steps = u32::try_from(self.waiting.len() + rejection.waits).unwrap_or(u32::MAX);
-        rejection.waits += 1;
-        AfterRejection::Wait(WAIT.saturating_mul(steps).min(LONGEST_WAIT))
+        AfterRejection::Wait(rejection.next_wait(self.waiting.len()))
     }
 
     /// Takes the rejections of the entry `former` from `before` a reload, for the same subject in `entry`.

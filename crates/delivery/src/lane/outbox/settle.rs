@@ -1,18 +1,15 @@
 //! Records the outcome of each delivery.
 
-use std::time::Duration;
-
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, Notice, time};
-use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
+use tidegate_sink::{Delivery, Keeps, Outcome, Receipt, SinkError};
 use tidegate_store::Change;
 
 use super::entry::{Entry, Episode};
-use super::overtaking::Overtaking;
+use super::overtaking::{Overtaking, Passed};
 use super::proof::Position;
-use super::rejections::AfterRejection;
 use super::send::Call;
-use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting, agent};
+use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting};
 use crate::StoryKind;
 use crate::history::Attempt;
 use crate::issue_log;
@@ -20,19 +17,26 @@ use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
 
+/// The attempts to close a moved alert, if the service reports an error about that alert alone.
+const MOVE_ATTEMPTS: u32 = 3;
+
 /// A delivery that has ended.
 #[derive(Debug)]
 pub(super) struct Ended {
     /// Its entry.
-    id: usize,
+    pub(super) id: usize,
     /// The queued event, without the notice that `delivery` may have.
     pub(super) waiting: Waiting,
-    delivery: Delivery,
-    at: DateTime<Utc>,
+    pub(super) delivery: Delivery,
+    pub(super) at: DateTime<Utc>,
 }
 
 impl Ended {
-    fn purpose(&self) -> Option<Purpose> {
+    pub(super) fn is_response(&self) -> bool {
+        self.purpose() == Some(Purpose::ShowResponse)
+    }
+
+    pub(super) fn purpose(&self) -> Option<Purpose> {
         self.waiting.issue().and(self.waiting.plan).map(|plan| plan.purpose)
     }
 }
@@ -52,35 +56,19 @@ impl Outbox {
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, false, gate, now);
         let postponement = Attempt::postponement(&outcomes.all);
+        // The events that were accepted before this call, or may still be. They do not count as having passed a rejected one.
         let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
         for (index, ((id, delivery), outcome)) in deliveries.into_iter().zip(outcomes.all).enumerate() {
             earlier += u64::from(matches!(outcome, Outcome::Accepted(_)));
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
-            if let Some(episode) = self.entries[id].episode_mut(waiting.stamp().episode) {
-                self.proof.record(
-                    &delivery.event,
-                    (recipient, Position(ticket, index)),
-                    &outcome,
-                    &mut episode.delivered,
-                );
+            if let Some(Episode { delivered, .. }) = self.entries[id].episode_mut(waiting.stamp().episode) {
+                self.proof.record(&delivery.event, (recipient, Position(ticket, index)), &outcome, delivered);
             }
             let ended = Ended { id, waiting, delivery, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
-            let is_response = ended.purpose() == Some(Purpose::ShowResponse);
-            let is_move = ended.purpose() == Some(Purpose::Move);
-            match outcome {
-                Outcome::Accepted(_) if is_move => self.finish_move(id, ended.waiting, true),
-                // The new recipients must not wait for an alert that cannot be closed.
-                Outcome::Rejected(_) if is_move => self.finish_move(id, ended.waiting, false),
-                Outcome::Failed(error) if is_move && error.is_of_item() && self.entries[id].failures > 1 => {
-                    self.finish_move(id, ended.waiting, false);
-                }
-                Outcome::Accepted(receipt) if self.entries[id].overtaken() > 0 => self.passed(ended, receipt),
-                Outcome::Accepted(receipt) if is_response => self.responded(ended, receipt),
-                Outcome::Accepted(receipt) => changes.extend(self.accepted(&ended, receipt)),
-                Outcome::Rejected(reason) => changes.extend(self.rejected(ended, reason, earlier, gate)),
-                Outcome::Failed(error) => self.failed(ended, &error, gate),
-                Outcome::Untouched => self.untouched(ended, gate),
+            match ended.purpose() {
+                Some(Purpose::Move) => self.settle_move(ended, outcome, gate),
+                _ => changes.extend(self.settle_delivery(ended, outcome, earlier, gate)),
             }
             self.report_progress(id);
             self.changed(id, now);
@@ -89,6 +77,35 @@ impl Outbox {
             self.end_backoff(now);
         }
         changes
+    }
+
+    /// Returns the change of its dead letter, if there is one.
+    fn settle_delivery(&mut self, ended: Ended, outcome: Outcome, earlier: u64, gate: &mut Gate) -> Option<Change> {
+        match outcome {
+            Outcome::Accepted(receipt) if self.entries[ended.id].overtaken() > 0 => {
+                self.record_overtaking(ended, receipt);
+            }
+            Outcome::Accepted(receipt) if ended.is_response() => self.record_response(ended, receipt),
+            Outcome::Accepted(receipt) => return self.record_acceptance(&ended, receipt),
+            Outcome::Rejected(reason) => return self.record_rejection(ended, reason, earlier, gate),
+            Outcome::Failed(error) => self.record_failure(ended, &error, gate),
+            Outcome::Untouched => self.postpone(ended, gate),
+        }
+        None
+    }
+
+    /// Records the outcome of the close for the former recipients. The new ones must not wait for an alert that cannot be closed.
+    fn settle_move(&mut self, ended: Ended, outcome: Outcome, gate: &mut Gate) {
+        let is_last_attempt = self.entries[ended.id].failures >= MOVE_ATTEMPTS - 1;
+        match outcome {
+            Outcome::Accepted(_) => self.finish_move(ended.id, ended.waiting, true),
+            Outcome::Rejected(_) => self.finish_move(ended.id, ended.waiting, false),
+            Outcome::Failed(error) if error.is_of_item() && is_last_attempt => {
+                self.finish_move(ended.id, ended.waiting, false);
+            }
+            Outcome::Failed(error) => self.record_failure(ended, &error, gate),
+            Outcome::Untouched => self.postpone(ended, gate),
+        }
     }
 
     /// Sends everything now that waits because of a failure.
@@ -125,7 +142,7 @@ impl Outbox {
     }
 
     /// Returns the deletion of the dead letter, if the event was one.
-    fn accepted(&mut self, ended: &Ended, receipt: Option<Receipt>) -> Option<Change> {
+    pub(super) fn record_acceptance(&mut self, ended: &Ended, receipt: Option<Receipt>) -> Option<Change> {
         let stamp = ended.waiting.stamp();
         let episode = self.entries[ended.id].episode_or_new(stamp.episode);
         episode.rejected_at = None;
@@ -139,25 +156,7 @@ impl Outbox {
                 (ended.at + self.clock_offset - issue.at).to_std().unwrap_or_default(),
             );
         }
-        let is_edit = ended.purpose() == Some(Purpose::Edit);
-        delivered.notified_at = if is_edit { delivered.received().map(|received| received.notified_at) } else { None };
-        if matches!(ended.purpose(), Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
-            delivered.raised_at = Some(time::truncate(ended.at));
-        }
-        if ended.purpose().is_some_and(Purpose::notifies) {
-            delivered.announced = None;
-        }
-        delivered.mute = None;
-        delivered.is_seen = true;
-        delivered.is_in_doubt = false;
-        delivered.is_recovered = ended.waiting.issue().is_some_and(IssueEvent::is_recovered);
-        delivered.circumstances = ended.waiting.issue().map(|issue| issue.facts.circumstances()).unwrap_or_default();
-        delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
-        delivered.accepted_order = stamp.order;
-        delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
-        delivered.may_be_acknowledged = false;
-        delivered.may_be_closed = false;
-        delivered.receipt = receipt.or(delivered.receipt.take());
+        delivered.record_acceptance(ended, receipt);
         // An accepted close may resolve an episode that has overtaken it.
         self.entries[ended.id].overtaking = Overtaking::No;
         let letter = self.again.settled(ended.delivery.id).or(self.rejections.letter(ended.id));
@@ -166,7 +165,7 @@ impl Outbox {
     }
 
     /// Records that an episode has overtaken a close. Its event stays, to follow that close.
-    fn passed(&mut self, ended: Ended, receipt: Option<Receipt>) {
+    fn record_overtaking(&mut self, ended: Ended, receipt: Option<Receipt>) {
         let has_own_message = self.profile.keeps() == Keeps::Messages && !self.profile.has_separate_updates();
         self.finish(&ended);
         let entry = &mut self.entries[ended.id];
@@ -174,28 +173,11 @@ impl Outbox {
         delivered.is_seen = true;
         delivered.receipt = if has_own_message { receipt.clone() } else { None };
         pending.get_or_insert_with(|| ended.waiting.clone());
-        entry.overtaking = Overtaking::Passed(Box::new((ended, receipt)));
-    }
-
-    /// Completes the next episode, once the closes before it were given up.
-    fn follow_lost_close(&mut self, id: usize) {
-        let entry = &mut self.entries[id];
-        let has_passed = entry.has_passed();
-        let [episode] = entry.episodes.as_mut_slice() else { return };
-        if self.profile.keeps() == Keeps::Alerts {
-            // The former incident stays open, so only another ID pages.
-            entry.agent = Some(agent::short_hash(&episode.id.to_string()));
-            episode.delivered.agent = entry.agent;
-        } else if let Overtaking::Passed(passed) = std::mem::take(&mut entry.overtaking)
-            && has_passed
-        {
-            episode.pending = None;
-            self.accepted(&passed.0, passed.1);
-        }
+        entry.overtaking = Overtaking::Passed(Box::new(Passed { ended, receipt }));
     }
 
     /// Records that a held alert shows a response. Its event waits for the end of the hold, with all other changes.
-    fn responded(&mut self, ended: Ended, receipt: Option<Receipt>) {
+    pub(super) fn record_response(&mut self, ended: Ended, receipt: Option<Receipt>) {
         self.finish(&ended);
         let Episode { delivered, pending, .. } = self.entries[ended.id].episode_or_new(ended.waiting.stamp().episode);
         // The end of an acknowledgement must still notify people after the hold.
@@ -205,82 +187,8 @@ impl Outbox {
         pending.get_or_insert(ended.waiting).plan = None;
     }
 
-    /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
-    fn rejected(&mut self, ended: Ended, reason: Reason, earlier: u64, gate: &mut Gate) -> Option<Change> {
-        let is_response = ended.purpose() == Some(Purpose::ShowResponse);
-        let episode = ended.waiting.stamp().episode;
-        let verdict = self.judge(&ended, earlier, gate);
-        let entry = &mut self.entries[ended.id];
-        if verdict != AfterRejection::SendPlain && !is_response {
-            entry.episode_or_new(episode).rejected_at = Some(ended.at);
-        }
-        match verdict {
-            AfterRejection::DeadLetter => return Some(self.give_up(ended, reason)),
-            AfterRejection::Wait(wait) => {
-                entry.not_before = Some(later(ended.at, wait));
-                gate.record_rejections(&reason, ended.at);
-            }
-            AfterRejection::SendPlain if !gate.is_rejecting() => {
-                tracing::warn!(integration = %self.integration, %reason,
-                "the service has rejected an event; sending it as plain text");
-            }
-            AfterRejection::SendPlain => {}
-        }
-        entry.episode_or_new(episode).pending.get_or_insert(ended.waiting);
-        None
-    }
-
-    /// Returns the consequence of a rejection, and selects the episode for the next attempt.
-    fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
-        let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
-        let entry = &mut self.entries[ended.id];
-        let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
-        let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
-        // Without the close, a pager would add the next episode to its acknowledged incident.
-        let is_acknowledged = entry.episodes.first().is_some_and(|episode| episode.delivered.acknowledgement.is_some());
-        let needs_close = is_acknowledged && self.profile.keeps() == Keeps::Alerts;
-        if verdict != AfterRejection::SendPlain {
-            entry.stop_overtaking();
-        }
-        match verdict {
-            AfterRejection::Wait(_) if matches!(entry.overtaking, Overtaking::Passed(_)) => AfterRejection::DeadLetter,
-            AfterRejection::Wait(_) if delays_next_episode && !needs_close && entry.overtake(ended.at) => {
-                AfterRejection::Wait(Duration::ZERO)
-            }
-            AfterRejection::Wait(_) if is_letter && entry.episodes.len() == 1 => AfterRejection::DeadLetter,
-            other => other,
-        }
-    }
-
-    /// Returns the dead letter of a rejected event. An event that notifies people is still retried.
-    fn give_up(&mut self, ended: Ended, reason: Reason) -> Change {
-        let earlier = self.rejections.letter(ended.id);
-        self.rejected += u64::from(earlier.is_none());
-        let before = self.again.settled(ended.delivery.id).or(earlier);
-        let letter =
-            DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at + self.clock_offset);
-        // An incident that stays open would swallow the next page.
-        let closes_incident = ended.waiting.stamp().closes
-            && self.profile.keeps() == Keeps::Alerts
-            && self.entries[ended.id].episodes.len() == 1;
-        match ended.purpose() {
-            Some(Purpose::ShowResponse) => self.responded(ended, None),
-            Some(purpose) if purpose.notifies() || closes_incident => {
-                let wait = self.rejections.keep_page(ended.id, letter.id);
-                let entry = &mut self.entries[ended.id];
-                entry.not_before = Some(later(ended.at, wait));
-                entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
-            }
-            Some(Purpose::Close) => {
-                self.finish(&ended);
-                self.follow_lost_close(ended.id);
-            }
-            _ => self.finish(&ended),
-        }
-        letter.change(&self.integration)
-    }
-
-    fn failed(&mut self, ended: Ended, error: &SinkError, gate: &mut Gate) {
+    /// Lets the event wait for its retry.
+    fn record_failure(&mut self, ended: Ended, error: &SinkError, gate: &mut Gate) {
         let entry = &mut self.entries[ended.id];
         if error.kind().backs_off() {
             entry.failures = entry.failures.saturating_add(1);
@@ -293,39 +201,19 @@ impl Outbox {
             entry.overtake(ended.at);
         }
         let episode = entry.episode_or_new(ended.waiting.stamp().episode);
-        let delivered = &mut episode.delivered;
-        delivered.is_seen |= error.kind().may_have_applied();
-        delivered.is_in_doubt |= error.kind().may_have_applied();
-        if let Some(receipt) = error.receipt() {
-            delivered.receipt = Some(receipt.clone());
-            // The receipt has the progress of the new page, which the retry must not repeat.
-            if let Event::Issue(issue) = &*ended.delivery.event
-                && issue.notice() == Some(Notice::AcknowledgementEnded)
-            {
-                delivered.may_be_acknowledged = false;
-            }
-        }
-        let may_have_changed = error.kind().may_have_applied() || error.receipt().is_some();
-        if may_have_changed && self.profile.keeps() == Keeps::Alerts {
-            // The next event must not wait for the update interval, even if the severity has fallen again.
-            delivered.may_be_closed |= ended.purpose() == Some(Purpose::RaiseSeverity);
-            // The pager may be acknowledged now, so it needs an event even if the acknowledgement ends before the retry.
-            if delivered.acknowledgement != ended.waiting.acknowledgement().map(Fingerprint::of) {
-                delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
-            }
-        }
+        episode.delivered.record_failure(&ended, error, self.profile.keeps());
         episode.pending.get_or_insert(ended.waiting);
     }
 
     /// Postpones an event that the sink has not attempted.
-    fn untouched(&mut self, ended: Ended, gate: &mut Gate) {
+    fn postpone(&mut self, ended: Ended, gate: &mut Gate) {
         let entry = &mut self.entries[ended.id];
         entry.not_before = Some(later(ended.at, gate.wait(1)));
         entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
     }
 
     /// Ends the attempts for an event that was accepted or rejected. A close ends its episode too.
-    fn finish(&mut self, ended: &Ended) {
+    pub(super) fn finish(&mut self, ended: &Ended) {
         let entry = &mut self.entries[ended.id];
         self.rejections.remove(ended.id);
         entry.failures = 0;
@@ -335,6 +223,57 @@ impl Outbox {
             // After a crash, a repeated close would close the alert of the next episode.
             entry.saved_with = None;
             self.remove_episode(ended.id, stamp.episode);
+        }
+    }
+}
+
+impl Delivered {
+    /// Records that the destination has the event of a delivery.
+    fn record_acceptance(&mut self, ended: &Ended, receipt: Option<Receipt>) {
+        let (stamp, purpose, at) = (ended.waiting.stamp(), ended.purpose(), time::truncate(ended.at));
+        // An edit keeps the time of the last page, so this must come before the new state.
+        let last_page = self.received().map(|received| received.notified_at);
+        self.notified_at = if purpose == Some(Purpose::Edit) { last_page } else { None };
+        if matches!(purpose, Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
+            self.raised_at = Some(at);
+        }
+        if purpose.is_some_and(Purpose::notifies) {
+            self.announced = None;
+        }
+
+        let issue = ended.waiting.issue();
+        (self.accepted, self.accepted_order) = (Some((stamp.severity, at)), stamp.order);
+        self.is_recovered = issue.is_some_and(IssueEvent::is_recovered);
+        self.circumstances = issue.map(|issue| issue.facts.circumstances()).unwrap_or_default();
+        self.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
+        self.mute = None;
+        self.receipt = receipt.or(self.receipt.take());
+
+        self.is_seen = true;
+        (self.is_in_doubt, self.may_be_acknowledged, self.may_be_closed) = (false, false, false);
+    }
+
+    /// Records the changes that a failed delivery may have made at the destination.
+    fn record_failure(&mut self, ended: &Ended, error: &SinkError, keeps: Keeps) {
+        self.is_seen |= error.kind().may_have_applied();
+        self.is_in_doubt |= error.kind().may_have_applied();
+        if let Some(receipt) = error.receipt() {
+            self.receipt = Some(receipt.clone());
+            // The receipt has the progress of the new page, which the retry must not repeat.
+            if let Event::Issue(issue) = &*ended.delivery.event
+                && issue.notice() == Some(Notice::AcknowledgementEnded)
+            {
+                self.may_be_acknowledged = false;
+            }
+        }
+        let may_have_changed = error.kind().may_have_applied() || error.receipt().is_some();
+        if may_have_changed && keeps == Keeps::Alerts {
+            // The next event must not wait for the update interval, even if the severity has fallen again.
+            self.may_be_closed |= ended.purpose() == Some(Purpose::RaiseSeverity);
+            // The pager may be acknowledged now, so it needs an event even if the acknowledgement ends before the retry.
+            if self.acknowledgement != ended.waiting.acknowledgement().map(Fingerprint::of) {
+                self.acknowledgement = Some(Fingerprint::UNKNOWN);
+            }
         }
     }
 }

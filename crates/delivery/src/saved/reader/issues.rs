@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Deserialize;
-use tidegate_event::internal::without_text;
+use tidegate_event::internal::{Owner, without_text};
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Notification};
 use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
@@ -99,7 +99,7 @@ impl Records {
                 continue;
             }
             let id = DeliveryId::new(integration, &format!("close/{}", issue.episode));
-            let mut closing = closed_by_hand(issue, now);
+            let mut closing = closed_by_hand(&issue.seen_by(&Owner::Operator).for_pager(), now);
             closing.key = delivered.alert_key(&closing.key);
             let closing = if delivered.is_inherited { without_text(&closing) } else { closing };
             let delivery = Delivery::new(id, Arc::new(closing.into())).with_maybe_applied();

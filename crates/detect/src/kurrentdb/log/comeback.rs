@@ -54,16 +54,19 @@ impl Aftermath {
 /// The signs of a node since the last line that reported its problem.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Return {
-    /// The issue has it.
+    /// It is restored from the issue.
     #[serde(skip)]
     pub(super) remark: Option<Arc<Remark>>,
     /// Whether the process that logged the line has ended. Not each fatal error ends it.
     pub(super) has_restarted: bool,
     member: Option<Membership>,
-    /// The longest time that a process was a member while the node counted as back, in milliseconds. The next one needs twice
-    /// that time, so that a crash loop does not edit the alert twice in each cycle.
+    /// The longest time that a process was a member while the node counted as back, in milliseconds.
     #[serde(default)]
     longest: i64,
+    /// Whether the node has logged its problem again after a comeback, or has come back twice. The next process must then be a
+    /// member for twice the `longest` time, so that a crash loop does not edit the alert twice in each cycle.
+    #[serde(default)]
+    may_loop: bool,
 }
 
 /// The work that is left for a node that is back.
@@ -91,12 +94,12 @@ impl Return {
 
     /// Starts again after another line that reports the problem.
     pub(super) fn relapse(&mut self) {
-        *self = Self { longest: self.longest, ..Self::default() };
+        *self = Self { longest: self.longest, may_loop: self.longest > 0, ..Self::default() };
     }
 
     pub(super) fn restore(&mut self, saved: Self) {
         self.has_restarted |= saved.has_restarted;
-        (self.member, self.longest) = (saved.member, saved.longest);
+        (self.member, self.longest, self.may_loop) = (saved.member, saved.longest, saved.may_loop);
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
@@ -114,6 +117,7 @@ impl Return {
         let Some(comeback) = self.comeback(before, node, state, at).filter(|comeback| Some(*comeback) != before) else {
             return false;
         };
+        self.may_loop |= (before, comeback) == (Some(Comeback::WasBack), Comeback::IsBack);
         // A restart of the agent can lose the aftermath, so the first texts stay.
         let first = self.remark.as_deref();
         let sentence = first.map_or_else(|| self.sentence(), |first| first.sentence.clone());
@@ -142,10 +146,9 @@ impl Return {
         let member =
             self.member.get_or_insert_with(|| Membership { instance: node.instance.clone(), since: at, paused: 0 });
         let lasted = (at - member.since).num_milliseconds() - member.paused;
+        let required = if self.may_loop { MEMBER_FOR.max(self.longest.saturating_mul(2)) } else { MEMBER_FOR };
         let comeback = match before {
-            _ if self.has_restarted && lasted >= MEMBER_FOR.max(self.longest.saturating_mul(2)) => {
-                Some(Comeback::IsBack)
-            }
+            _ if self.has_restarted && lasted >= required => Some(Comeback::IsBack),
             Some(_) if is_other => Some(Comeback::WasBack),
             _ => before,
         };

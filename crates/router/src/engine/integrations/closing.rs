@@ -188,7 +188,7 @@ impl IntegrationState {
 
 /// The steps.
 impl IntegrationState {
-    /// Takes the steps that are due. `tenant`: that of an isolated integration.
+    /// Takes the steps that are due.
     pub(super) fn advance_closing(&mut self, around: Surroundings<'_>) -> Progress {
         let mut has_listed_closes = false;
         while let Some(seen) = self.observe(around.lines)

@@ -25,6 +25,12 @@ impl Integrations {
 
     /// Passes the new events and the marked issues to the tenants that they concern.
     pub(super) fn inform_tenants(&mut self, ledger: &Ledger) {
+        self.pass_events();
+        self.pass_responses(ledger);
+        self.pipeline.marked().for_each(|issue| self.all.pass_mark(issue));
+    }
+
+    fn pass_events(&mut self) {
         let is_first_run = !std::mem::replace(&mut self.has_decided, true);
         for issue in self.pipeline.events() {
             // An issue can close at the start, before the tenants with its alert are known.
@@ -36,33 +42,38 @@ impl Integrations {
             self.all.pass_event(issue, tenants);
             self.open_issues.iter_mut().for_each(|open| open.update(issue));
         }
-        for (id, issue) in std::mem::take(&mut self.responses) {
-            // A later event of the ledger has the response too, and the tenant has that event by now.
-            let is_last =
-                ledger.find_episode(&issue.key, issue.episode).is_some_and(|last| last.sequence == issue.sequence);
-            if is_last && let Some(tenant) = self.all.wake(&id).and_then(|party| party.tenant.as_mut()) {
-                self.pipeline.observe_response(tenant, &issue);
-                self.all.follow(&issue.key, &id);
+    }
+
+    /// A later event of the ledger has the response too. The tenant has that event by now, and must not get an older one after it.
+    fn pass_responses(&mut self, ledger: &Ledger) {
+        for (id, issue) in std::mem::take(&mut self.responses).iter().filter(|(_, issue)| ledger.is_last(issue)) {
+            if let Some(tenant) = self.all.wake(id).and_then(|party| party.tenant.as_mut()) {
+                self.pipeline.observe_response(tenant, issue);
+                self.all.follow(&issue.key, id);
             }
         }
-        self.pipeline.marked().for_each(|issue| self.all.pass_mark(issue));
     }
 
     /// Includes the open issues that concern an integration in the next run of its party.
     pub(super) fn mark_for(&mut self, name: &Name, ledger: &Ledger) {
-        let id = self.all.tenant_of(name).cloned();
-        let Some(Party { integrations, tenant, .. }) = self.all.wake_party_of(name) else { return };
+        match (self.all.tenant_of(name).cloned(), self.all.get(name)) {
+            (Some(id), _) => self.mark_for_tenant(&id, name, ledger),
+            (None, Some(state)) => self.pipeline.mark_for(&state.pipeline, &state.alerts, ledger),
+            (None, None) => {}
+        }
+    }
+
+    /// Reads only the issues of its clusters, and those that it has already, because there can be thousands of tenants.
+    fn mark_for_tenant(&mut self, id: &TenantId, name: &Name, ledger: &Ledger) {
+        let Some(Party { integrations, tenant: Some(tenant), .. }) = self.all.wake(id) else { return };
         let Some(state) = integrations.get(name) else { return };
-        let Some((tenant, id)) = tenant.as_mut().zip(id) else {
-            return self.pipeline.mark_for(&state.pipeline, &state.alerts, ledger);
-        };
         let in_scope =
             self.open_issues.get_or_insert_with(|| OpenIssues::new(ledger)).of(state.integration.subscription());
         let known = state.pipeline.issues(&state.alerts).chain(tenant.escalating_issues());
         let keys: BTreeSet<&IssueKey> = in_scope.chain(known).collect();
         let open: Vec<_> = keys.into_iter().filter_map(|key| ledger.find(key)).collect();
         for issue in self.pipeline.mark_for_tenant(tenant, &state.pipeline, &state.alerts, open.into_iter()) {
-            self.all.follow(issue, &id);
+            self.all.follow(issue, id);
         }
     }
 

@@ -13,7 +13,7 @@ use crate::simulation::net::journal::{Entry, calls, name};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Nodes, Restarts};
 use crate::simulation::net::schedule::NodeChange::{Crash, Start, Stop, Truncate};
-use crate::simulation::net::schedule::Step::{Click, Node, Reload, Wait};
+use crate::simulation::net::schedule::Step::{Click, Elect, Node, Reload, Wait};
 use crate::simulation::net::schedule::{Destination, Gossip, Response, Schedule, ServiceKind};
 
 #[test]
@@ -30,6 +30,10 @@ fn remarks_change_nothing_in_rare_situations() {
         (
             "a line that a restart has lost",
             &[crash, Wait(1), crash, Node(0, Start), Wait(8), Reload, Node(0, Stop), Wait(12), acknowledge],
+        ),
+        (
+            "a stale issue",
+            &[crash, Wait(2), Node(0, Start), Wait(8), Node(0, Stop), Wait(24), Elect, Wait(24), Reload, Wait(24)],
         ),
         ("a line that waits for its update", &[crash, Wait(1), crash, Wait(1), acknowledge]),
     ] {
