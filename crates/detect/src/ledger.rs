@@ -41,13 +41,13 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 /// Its state follows from its own events. After a restart, [`restore`](Ledger::restore) it from a snapshot and
 /// [`fold`](Ledger::fold) the later events of the journal in order. Events from before the snapshot have no effect.
 ///
-/// - The first [`Met`](Condition::Met) opens an episode. Another one updates it: at once if the severity or the extra
+/// - The first [`Met`](crate::Condition::Met) opens an episode. Another one updates it: at once if the severity or the extra
 ///   labels change or the issue was stale, otherwise at most every [`update_interval`](Ledger::with_update_interval). [`tick`](Ledger::tick)
 ///   returns the delayed updates, only the latest for each issue.
 /// - A lower severity takes effect after 10 minutes, or at once if the issue has labels.
-/// - [`Cleared`](Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
+/// - [`Cleared`](crate::Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
 ///   closes only after 15 minutes without the problem.
-/// - [`Unknown`](Condition::Unknown) marks the issue as stale, at once. It stays open.
+/// - [`Unknown`](crate::Condition::Unknown) marks the issue as stale, at once. It stays open.
 /// - The issue of a node that is down contains the cause that the node has logged, and the remedy for that cause.
 /// - An issue of a node that merges its index or scavenges mentions that, if the ledger [observes](Ledger::observe) the samples.
 /// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens or returns. The detector repeats its finding

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use tidegate_event::{IssueState, Reading, Severity};
 
 use super::*;
-use crate::IssueDetails;
+use crate::{Condition, Finding, IssueDetails};
 
 /// A step of a random history.
 #[derive(Debug, Clone)]

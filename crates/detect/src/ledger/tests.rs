@@ -4,7 +4,7 @@ use tidegate_event::{IssueState, Reading, Severity};
 
 use super::*;
 use crate::test_util::{at, cluster, node};
-use crate::{IssueDetails, NodeFatal};
+use crate::{Condition, Finding, IssueDetails, NodeFatal};
 
 fn key(name: &str) -> IssueKey {
     IssueKey::new("core-load", node(name))

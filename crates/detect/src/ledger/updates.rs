@@ -81,6 +81,10 @@ impl Ledger {
         match self.remark(entry, &present, trigger) {
             Some(remark) if remark == present && has_news() => Decision::Update(present),
             Some(remark) if remark == present => Decision::Remark(remark),
+            // The former remedy may start a node whose lender has ended, because that node runs now.
+            Some(remark) if remark.composed.circumstances.lenders != entry.last.facts.circumstances().lenders => {
+                Decision::Update(present)
+            }
             _ if entry.is_due(&present, at, self.update_interval) => Decision::Update(present),
             remark => Decision::Delay { update: present, remark: remark.map(Box::new) },
         }
