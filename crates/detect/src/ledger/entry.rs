@@ -95,7 +95,9 @@ impl Entry {
         self.last.at = time::truncate(self.last.at + step);
         // The start of an alert is by the clock of its sender.
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
-        self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
+        // An acknowledgement moves `last.at`, and must not change the start.
+        let updated_at = self.emitted_at.min(self.last.at);
+        self.last.opened_at = time::truncate((self.last.opened_at + own_step).min(updated_at));
         map_times(&mut self.last.key, |at| at + own_step);
         self.report.stated.times = self.report.stated.times.map(|at| at + own_step);
         if let Some(pending) = &mut self.pending {

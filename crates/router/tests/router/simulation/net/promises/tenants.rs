@@ -9,7 +9,7 @@ use crate::simulation::clock::Round;
 use crate::simulation::net::journal::{Entry, calls, name};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Issues, Machine, Nodes, Restarts};
-use crate::simulation::net::schedule::Step::{Click, FailSaves, Node, Raise, Reload, SetClock, Wait};
+use crate::simulation::net::schedule::Step::{Click, FailSaves, Fire, Node, Raise, Reload, SetClock, Wait};
 use crate::simulation::net::schedule::{Destination, Gossip, NodeChange, Owner, Response, Schedule, ServiceKind};
 use crate::simulation::search::pick;
 
@@ -27,6 +27,7 @@ fn tenant_and_operator_agree_in_rare_situations() {
         ("a take-back that is not saved", &[raise, acknowledge, FailSaves(1), take_back, Wait(4)][..]),
         ("an edit after a reload", &[raise, Wait(22), acknowledge, Wait(4), Reload, raise, Wait(1)]),
         ("a step of the clock", &[raise, SetClock(240), Wait(1), acknowledge, Reload, take_back]),
+        ("a clock that is set back", &[Fire(("Slow", "b")), Wait(1), acknowledge, SetClock(-240), Wait(1), take_back]),
         ("a recovered issue", &[&outage[..], &[Wait(12)], &outage, &[Wait(6), acknowledge]].concat()),
     ] {
         let schedule = Schedule::new(&[Destination::new(ServiceKind::Chat)], steps);
