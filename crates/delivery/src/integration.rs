@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
+use tidegate_event::internal::Owner;
 use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
 use tidegate_sink::{EventKinds, Keeps, Profile, Sink, SinkError};
 
+use self::view::owner_of;
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
@@ -62,6 +64,8 @@ pub struct Integration {
     /// The error that it has before its first delivery.
     failure: Option<Arc<SinkError>>,
     subscription: Subscription,
+    /// It follows from the subscription.
+    owner: Owner,
     policy: Policy,
     /// The node that stands for its shard in the keys of issues.
     pub(crate) shard: Option<Name>,
@@ -89,6 +93,7 @@ impl Integration {
             sink: Arc::new(sink),
             saved_profile: None,
             failure: None,
+            owner: owner_of(&subscription),
             subscription,
             policy: Policy::new(),
             shard: None,
@@ -109,6 +114,7 @@ impl Integration {
 
     /// Sets the subscription.
     pub fn with_subscription(mut self, subscription: Subscription) -> Self {
+        self.owner = owner_of(&subscription);
         self.subscription = subscription;
         self.route_ids = OnceLock::new();
         self

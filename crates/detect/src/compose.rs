@@ -1,4 +1,4 @@
-//! Composes the texts of an event from the words of its detector. No other code edits these texts.
+//! Composes the texts of an event from the words of its detector. No other code of the ledger edits these texts.
 //!
 //! The ledger keeps each issue as its detector has worded it, in a [`Report`]. Where the composed texts differ, the issue's record has both.
 //!
@@ -23,10 +23,8 @@ use crate::kinds::title;
 use crate::kurrentdb::lenders::Lenders;
 use crate::kurrentdb::safeguard;
 use crate::remedy::with_period;
+use crate::unstable::{GONE, UNSTABLE};
 
-/// The end of the cause of an unstable issue. This text and the next also identify the stability in the records of old versions.
-pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
-pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
 /// The command in a remedy that closes only its own episode. The ID of the issue would also close a later one.
 pub(crate) const CLOSE: &str = "`tidegate close EPISODE`";
 

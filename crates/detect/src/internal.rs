@@ -7,8 +7,6 @@ use tidegate_event::{ClusterState, ClusterViews, IssueEvent, IssueKey, Origin, S
 pub use crate::by_cluster::ByCluster;
 pub use crate::cadence::Cadence;
 pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
-use crate::compose::GONE;
-pub use crate::compose::UNSTABLE;
 pub use crate::coverage::{CoverageTracker, DataChange, MissingData};
 pub use crate::disk_full::CHUNK;
 pub use crate::essentials::Essentials;
@@ -35,6 +33,8 @@ pub use crate::sequence::{Sequence, Span};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
+use crate::unstable::GONE;
+pub use crate::unstable::UNSTABLE;
 pub use crate::variation::{Variation, issue_resources};
 use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 

@@ -11,9 +11,10 @@ use tidegate_event::{ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, 
 use crate::compose::{Composer, Phase};
 use crate::ledger::acknowledgements::Update;
 use crate::ledger::closed::Closed;
-use crate::ledger::entry::Entry;
+use crate::ledger::entry::{Due, Entry};
 use crate::ledger::onsets::Onsets;
 use crate::ledger::updates::Trigger;
+use crate::unstable::{NOT_RECURRED, RETURNS_WITHIN};
 
 pub(crate) mod acknowledgements;
 mod closed;
@@ -33,8 +34,6 @@ mod updates;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
-/// An issue that opens again within this time is unstable.
-const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 
 /// Turns findings into issue events: it opens an episode, updates it and closes it.
 ///
@@ -218,14 +217,8 @@ impl Ledger {
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
         self.composer.notes.expire(now);
         self.onsets.expire(now);
-        let due = |entry: &Entry| {
-            entry.pending.as_ref().is_some_and(|update| entry.is_due(update, now, interval))
-                || entry.has_other_lenders
-                || entry.is_lower(now)
-                || entry.is_gone(now)
-        };
         self.waiting.retain(|key| self.open.get(key).is_some_and(Entry::is_waiting));
-        let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(due);
+        let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(|entry| entry.due(now, interval).is_some());
         let keys: Vec<IssueKey> = self.waiting.iter().filter(is_due).cloned().collect();
         let events = keys.iter().filter_map(|key| self.emit_due(key, now));
         let mut updates: Vec<Update> = events.map(|event| Update { event, owner: Owner::Operator }).collect();
@@ -235,16 +228,19 @@ impl Ledger {
 
     fn emit_due(&mut self, key: &IssueKey, now: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get_mut(key)?;
-        if entry.is_gone(now) {
-            let cause = entry.gone.take()?.cause;
-            self.closed_at.insert(key.clone(), now);
-            return self.close(key, &format!("{cause} The problem has not recurred for 15 minutes."), now);
+        match entry.due(now, self.update_interval)? {
+            Due::Close => {
+                let cause = entry.gone.take()?.cause + NOT_RECURRED;
+                self.closed_at.insert(key.clone(), now);
+                self.close(key, &cause, now)
+            }
+            Due::LowerSeverity(severity) => {
+                entry.report.details.severity = severity;
+                self.update(key, Trigger::Urgent, now)
+            }
+            Due::OtherLenders => self.update(key, Trigger::Ordinary, now),
+            Due::Update => self.emit_pending(key, now),
         }
-        if entry.is_lower(now) {
-            entry.report.details.severity = entry.lower?.severity;
-            return self.update(key, Trigger::Urgent, now);
-        }
-        if entry.has_other_lenders { self.update(key, Trigger::Ordinary, now) } else { self.emit_pending(key, now) }
     }
 
     /// Closes an issue without a finding, for example because its detector was removed from the configuration.
@@ -252,9 +248,7 @@ impl Ledger {
         self.open.get_mut(key)?.report.enter(Phase::Closed(cause.to_owned()));
         let entry = self.open.get(key)?;
         let event = self.compose(&entry.subject, entry.last.episode, &entry.report).into_next(&entry.last, at);
-        let event = self.record(IssueEvent { state: IssueState::Closed, ..event }, at);
-        self.update_borrowers(key);
-        Some(event)
+        Some(self.emit(IssueEvent { state: IssueState::Closed, ..event }, at))
     }
 
     /// Closes the [recovering](Self::is_recovering) issues now, each with the cause of its recovery.

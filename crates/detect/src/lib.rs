@@ -96,6 +96,7 @@ mod test_util;
 mod threshold;
 mod tracker;
 mod uncovered;
+mod unstable;
 mod variation;
 
 pub use coverage::{Coverage, CoverageLine, CoverageState};

@@ -5,6 +5,7 @@
 //! | [`Published`] | the ledger; for a group the pipeline; for the worst state the history | in the JSON form | yes |
 //! | [`Memo`] | the ledger | next to the event, in the record of its episode | no |
 //! | [`Presentation`] | the lane and the links, for each delivery | no | no |
+//! | [`SteadyTimes`] | the ledger, once the machine's clock has been set | no | no |
 
 use std::sync::{Arc, LazyLock};
 
@@ -34,6 +35,7 @@ struct Parts {
     published: Published,
     memo: Memo,
     presentation: Presentation,
+    steady: Option<SteadyTimes>,
 }
 
 /// The facts in the JSON form.
@@ -106,17 +108,10 @@ impl Memo {
         Self::FIELDS.iter().any(|field| json.contains(field))
     }
 
-    /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.
-    pub fn with_legacy_remarks(self, converted: &Self) -> Self {
-        match self.pager {
-            Some(_) => self,
-            None => Self { pager: converted.pager.clone(), remark: converted.remark.clone(), ..self },
-        }
-    }
-
     /// Returns the part that is needed after the close, for a delivery.
     pub fn of_close(&self) -> Self {
-        Self { pager: self.pager.clone(), responses: self.responses.clone(), ..Self::default() }
+        let Self { pager, responses, reported: _, onset: _, remark: _, since_update_ms: _, given_for: _ } = self;
+        Self { pager: pager.clone(), responses: responses.clone(), ..Self::default() }
     }
 }
 
@@ -132,8 +127,6 @@ pub(crate) struct Presentation {
     pub(crate) full: Option<Arc<IssueEvent>>,
     /// The number of events in a row, up to this one, that have changed nothing for the reader.
     pub(crate) silent_events: u32,
-    /// From the ledger, once the machine's clock has been set.
-    pub(crate) steady: Option<SteadyTimes>,
 }
 
 /// The texts that a detector has reported, where they differ from those of the event.
@@ -191,6 +184,14 @@ impl Facts {
 
     pub(crate) fn presentation_mut(&mut self) -> &mut Presentation {
         &mut self.parts_mut().presentation
+    }
+
+    pub(crate) fn steady(&self) -> Option<SteadyTimes> {
+        self.parts().steady
+    }
+
+    pub(crate) fn set_steady(&mut self, times: SteadyTimes) {
+        self.parts_mut().steady = Some(times);
     }
 }
 

@@ -1,6 +1,9 @@
 //! Items for the other crates of tidegate. They can change in any version.
+//!
+//! Their methods on the public types, such as `IssueEvent::seen_by`, are in `impl` blocks with `#[doc(hidden)]`.
 
 pub use crate::addressee::Addressee;
+pub use crate::alias::with_agent;
 pub use crate::circumstances::Circumstances;
 pub use crate::cluster::Replication;
 pub use crate::encoded_labels::EncodedLabels;
@@ -39,8 +42,8 @@ pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
 pub use crate::stability::{RECOVERED, is_subsiding};
 pub use crate::stated::{
-    Hints, Stated, as_catching_up, as_raised, hints, is_own_or_raised, set_within_limit, stated, with_agent,
-    with_hints, with_incident, with_reason, with_source_labels, with_stated, with_values_of,
+    Hints, Stated, as_catching_up, as_raised, hints, is_own_or_raised, set_within_limit, stated, with_hints,
+    with_incident, with_reason, with_source_labels, with_stated, with_values_of,
 };
 pub use crate::steady::{SteadyTimes, set_steady_times, steady_times};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};

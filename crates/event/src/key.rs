@@ -2,7 +2,8 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::stated::{Alias, Hints, Stated};
+use crate::alias::Alias;
+use crate::stated::{Hints, Stated};
 use crate::{GroupContent, Labels, Name, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use crate::facts::Memo;
 use crate::remarks::{PagerText, Remark};
 use crate::{IssueEvent, Name};
 
@@ -42,4 +43,14 @@ pub(crate) fn convert_remarks(issue: &mut IssueEvent, before: Option<Box<BeforeR
     // The detector had written the rest of the remark into its details.
     memo.remark =
         circumstances.comeback.map(|comeback| Arc::new(Remark { comeback, sentence: String::new(), remedy: None }));
+}
+
+impl Memo {
+    /// Returns it with the remarks that were `converted` from the event of an earlier version, unless it has its own.
+    pub fn with_legacy_remarks(self, converted: &Self) -> Self {
+        match self.pager {
+            Some(_) => self,
+            None => Self { pager: converted.pager.clone(), remark: converted.remark.clone(), ..self },
+        }
+    }
 }

@@ -37,6 +37,7 @@
 
 mod acknowledgement;
 mod addressee;
+mod alias;
 mod circumstances;
 mod cluster;
 mod control_plane;

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use crate::alias::Alias;
 use crate::facts::{Composed, Published};
-use crate::stated::{Alias, Stated};
+use crate::stated::Stated;
 use crate::{
     Acknowledgement, Event, Facts, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification,
     Resource, text,

@@ -36,6 +36,29 @@ pub struct Stated {
     pub raised: bool,
 }
 
+impl Stated {
+    /// Returns whether the values are equal on which routes, mutes and duplicates depend.
+    pub fn has_same_routing(&self, other: &Self) -> bool {
+        // It names every field, so that a new one does not compile until it is decided here.
+        let Self {
+            extra_labels,
+            source_labels,
+            node_address,
+            incident,
+            raised,
+            annotations: _,
+            group: _,
+            reason: _,
+            within_limit: _,
+            catching_up: _,
+            times: _,
+            waits_for_streams: _,
+        } = self;
+        (extra_labels, source_labels) == (&other.extra_labels, &other.source_labels)
+            && (node_address, incident, raised) == (&other.node_address, &other.incident, &other.raised)
+    }
+}
+
 /// The statements of a detector that only the ledger needs. They are not saved.
 ///
 /// Read them from the key of a finding. The key of an event keeps those of the first finding, so they can be outdated there.
@@ -49,15 +72,6 @@ pub struct Hints {
     pub is_outage: bool,
     /// Set if the node has joined the cluster again since it logged the problem.
     pub remark: Option<Arc<Remark>>,
-}
-
-/// The parts of an ID that a delivery adds to the identity.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Alias {
-    /// The key that a [plain](crate::IssueEvent::is_plain) one stands for.
-    pub(crate) full: Option<IssueKey>,
-    /// The hash of the router's name, for the ID in a pager.
-    pub(crate) agent: Option<u32>,
 }
 
 /// Returns what a key states next to its identity.
@@ -134,13 +148,5 @@ pub fn with_hints(mut key: IssueKey, change: impl FnOnce(&mut Hints)) -> IssueKe
 pub fn with_values_of(mut key: IssueKey, other: &IssueKey) -> IssueKey {
     key.stated_mut().clone_from(other.stated());
     key.hints_mut().clone_from(other.hints());
-    key
-}
-
-/// Returns a key with the hash for its [ID in a pager](IssueKey::pager_id).
-pub fn with_agent(mut key: IssueKey, agent: Option<u32>) -> IssueKey {
-    if key.alias().agent != agent {
-        key.alias_mut().agent = agent;
-    }
     key
 }

@@ -8,22 +8,19 @@ use tidegate_event::{Event, IssueEvent};
 use tidegate_sink::{Keeps, Profile};
 
 use super::Integration;
-use crate::{Events, TenantPipeline};
+use crate::{Events, Subscription, TenantPipeline};
 
 #[doc(hidden)]
 impl Integration {
     /// Returns whose acknowledgements it gives and shows, in addition to the operator's.
-    pub fn owner(&self) -> Owner {
-        TenantPipeline::owner(self.subscription().isolated_tenant().map(|tenant| &**tenant))
+    pub fn owner(&self) -> &Owner {
+        &self.owner
     }
 
     /// Returns an issue as this integration receives it. Each event passes through here on its way into a lane or a group.
     pub fn view<'a>(&self, issue: &'a IssueEvent) -> Cow<'a, IssueEvent> {
-        // The ID of a tenant is a hash, which most events do not need.
-        let seen =
-            if issue.facts.memo().responses.is_some() { issue.seen_by(&self.owner()) } else { Cow::Borrowed(issue) };
-        match seen {
-            _ if shows_remarks(self.profile()) => seen,
+        match issue.seen_by(&self.owner) {
+            seen if shows_remarks(self.profile()) => seen,
             Cow::Borrowed(issue) => issue.for_pager(),
             Cow::Owned(issue) => Cow::Owned(issue.for_pager().into_owned()),
         }
@@ -45,6 +42,10 @@ impl Integration {
         }
         views
     }
+}
+
+pub(super) fn owner_of(subscription: &Subscription) -> Owner {
+    TenantPipeline::owner(subscription.isolated_tenant().map(|tenant| &**tenant))
 }
 
 /// Converts an event if it is an issue. It allocates only for a change.

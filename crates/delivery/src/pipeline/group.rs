@@ -54,6 +54,14 @@ pub(super) struct Group {
     clock_offset: TimeDelta,
 }
 
+/// The state of a group's last event. It gets its chance to be sent, because a group that changes all the time would never be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LastEvent {
+    InFlight,
+    AwaitsSave,
+    Replaceable,
+}
+
 impl Group {
     pub(super) fn new(key: IssueKey, timing: Timing) -> Self {
         Self {
@@ -79,6 +87,20 @@ impl Group {
     pub(super) fn resume(last: IssueEvent) -> Self {
         let addressee = last.facts.addressee().cloned();
         Self { last: Some(last.clone()), addressee, ..Self::new(last.key, Timing::default()) }
+    }
+
+    /// `durable`: the number of the last save that has ended.
+    pub(super) fn last_event_state(&self, outbox: &Outbox, durable: u64) -> LastEvent {
+        match self.progress(outbox) {
+            Some(progress) if progress.is_in_flight() => LastEvent::InFlight,
+            // While the state fails, an edit that waits for its save must not hold back a new member.
+            Some(progress)
+                if progress.awaits_save(durable) && !outbox.sends_pages_unsaved() && !self.repeats_last(outbox) =>
+            {
+                LastEvent::AwaitsSave
+            }
+            _ => LastEvent::Replaceable,
+        }
     }
 
     /// Returns whether nothing is left of it.

@@ -32,7 +32,7 @@ impl Capacity {
 }
 
 /// How a destination shows groups.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Form {
     /// Whether it tracks each member.
     pub(super) is_whole: bool,

@@ -15,7 +15,7 @@ use slab::Slab;
 use tidegate_base::Random;
 use tidegate_event::{Event, IssueEvent, IssueKey};
 
-use super::group::Group;
+use super::group::{Group, LastEvent};
 use super::group_text::Form;
 use super::members::Members;
 use super::select::share_route;
@@ -28,7 +28,8 @@ use crate::{Integration, Timing};
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
-    pub(super) form: Form,
+    /// Each group has a copy.
+    form: Form,
     all: Slab<Group>,
     /// The group that new members join, by the key that their route gives it. An open group keeps its own key.
     by_identity: HashMap<IssueKey, usize, FixedState>,
@@ -49,8 +50,15 @@ enum Target<'a> {
 }
 
 impl Groups {
+    pub(super) fn set_form(&mut self, form: Form) {
+        if std::mem::replace(&mut self.form, form) != form {
+            self.all.iter_mut().for_each(|(_, group)| group.form = form);
+        }
+    }
+
     /// Adds a group from before a restart, with the members that it lists.
-    pub(super) fn resume(&mut self, group: Group) {
+    pub(super) fn resume(&mut self, mut group: Group) {
+        group.form = self.form;
         let id = self.all.vacant_key();
         self.of_member.extend(group.listings.keys().map(|member| (member.clone(), id)));
         self.by_key.insert(group.key.clone(), id);
@@ -141,7 +149,6 @@ impl Groups {
         }
         self.marked.insert(id);
         let group = &mut self.all[id];
-        group.form = self.form;
         let shares_route = |own: &IssueKey| identity.is_some_and(|identity| share_route(own, identity));
         // A member that only stays here may have the times of another route.
         if current != Some(id) || !group.has_timing || group.identity.as_ref().is_none_or(shares_route) {
@@ -168,7 +175,7 @@ impl Groups {
 
     fn add(&mut self, identity: IssueKey, timing: Timing) -> usize {
         let id = self.all.insert(Group::new(identity.clone(), timing));
-        self.all[id].identity = Some(identity.clone());
+        (self.all[id].identity, self.all[id].form) = (Some(identity.clone()), self.form);
         self.by_key.insert(identity.clone(), id);
         self.by_identity.insert(identity, id);
         id
@@ -184,7 +191,6 @@ impl Groups {
         effects: &mut Effects,
     ) {
         let Some(id) = self.position(&issue.key, identity) else { return };
-        self.all[id].form = self.form;
         if self.all[id].loses(issue, identity, address, integration) {
             self.of_member.remove(&issue.key);
             self.all[id].move_out(&issue.key, effects);
@@ -245,22 +251,19 @@ impl Groups {
         self.marked.extend(self.timers.take_due(now));
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
-            group.form = self.form;
             group.check_ends(outbox);
-            let progress = group.progress(outbox);
-            let is_in_flight = progress.is_some_and(Progress::is_in_flight);
-            // While the state fails, an edit that waits for its save must not hold back a new member.
-            let awaits_save = progress.is_some_and(|it| it.awaits_save(durable)) && !outbox.sends_pages_unsaved();
-            if is_in_flight || (awaits_save && !group.repeats_last(outbox)) {
-                // An event gets its chance to be sent. Otherwise a group that changes all the time would never be.
-                if group.is_held() {
-                    outbox.set_held(&group.key, true, now);
+            let wake = match group.last_event_state(outbox, durable) {
+                LastEvent::Replaceable => group.decide(outbox, random, now, effects),
+                state @ (LastEvent::InFlight | LastEvent::AwaitsSave) => {
+                    if group.is_held() {
+                        outbox.set_held(&group.key, true, now);
+                    }
+                    group.save_ends(effects);
+                    // The end of the call marks it, and that of a save does not.
+                    self.marked.extend((state == LastEvent::AwaitsSave).then_some(id));
+                    continue;
                 }
-                group.save_ends(effects);
-                self.marked.extend((!is_in_flight).then_some(id));
-                continue;
-            }
-            let wake = group.decide(outbox, random, now, effects);
+            };
             group.save_ends(effects);
             if let Some(at) = wake {
                 self.timers.insert(at, id);

@@ -39,7 +39,7 @@ pub struct Recipient<'a> {
 impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
-        state.groups.form = Form::of(lane.outbox.profile());
+        state.groups.set_form(Form::of(lane.outbox.profile()));
         Self { integration, lane, state, is_failing: false, is_rejecting: false }
     }
 
@@ -266,7 +266,7 @@ impl<'a> Recipient<'a> {
         if delay.is_zero() || self.has_alert(issue, path.identity.as_ref(), now) {
             return None;
         }
-        if holds.suspension_for(issue, &self.integration.owner()).is_some() {
+        if holds.suspension_for(issue, self.integration.owner()).is_some() {
             return Some(Wait::Suspended(escalation.due(delay)));
         }
         if !escalation.has_reached(delay, now) {

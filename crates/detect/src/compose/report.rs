@@ -5,8 +5,9 @@ use std::sync::Arc;
 use tidegate_event::internal::{Circumstances, Composed, Kind, Remark, Reported, Stated, hints, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name, Stability};
 
-use super::{GONE, Message, UNSTABLE};
+use super::Message;
 use crate::IssueDetails;
+use crate::unstable::{GONE, UNSTABLE};
 
 /// The last statement of a detector about an issue.
 #[derive(Debug, Clone)]

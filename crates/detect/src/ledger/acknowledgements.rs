@@ -9,6 +9,7 @@ use tidegate_event::{Acknowledgement, IssueEvent, IssueKey, Severity, time};
 
 use super::Ledger;
 use super::entry::Entry;
+use super::updates::keep_update_time;
 
 /// An event of the ledger, with its recipients.
 #[derive(Debug)]
@@ -43,8 +44,7 @@ impl Ledger {
         let new = given.as_ref().map(|given| &given.acknowledgement);
         let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement_of(owner) != new)?;
         entry.last = entry.last.clone().with_given(owner, given).after_response(owner, at);
-        // A delayed update keeps its time.
-        entry.last.facts.memo_mut().since_update_ms = Some((entry.last.at - entry.emitted_at).num_milliseconds());
+        keep_update_time(&mut entry.last, entry.emitted_at);
         entry.clock_steps.remove(owner);
         if entry.is_waiting() {
             self.waiting.insert(key.clone());

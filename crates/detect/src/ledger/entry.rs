@@ -11,12 +11,11 @@ use crate::kinds::title;
 use crate::kurrentdb::consensus::SetupWarning;
 use crate::kurrentdb::lenders::can_lend;
 use crate::ledger::content::Content;
+use crate::unstable::GONE_FOR;
 use crate::{Condition, Finding};
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
 const LOWER_AFTER: TimeDelta = TimeDelta::minutes(10);
-/// How long the problem must be gone before an unstable issue closes.
-const GONE_FOR: TimeDelta = TimeDelta::minutes(15);
 /// The minimum time until an update whose summary describes another problem. The old one is no longer true.
 const REWORDED_INTERVAL: TimeDelta = TimeDelta::seconds(30);
 
@@ -61,6 +60,16 @@ pub(super) struct Gone {
     pub(super) since: DateTime<Utc>,
     /// The cause for the close.
     pub(super) cause: String,
+}
+
+/// The work for an open issue at a tick.
+pub(super) enum Due {
+    /// The problem of an unstable issue has been gone for long enough.
+    Close,
+    LowerSeverity(Severity),
+    OtherLenders,
+    /// The delayed update.
+    Update,
 }
 
 impl Entry {
@@ -136,13 +145,7 @@ impl Entry {
         let was_within_limit = stated(&self.last.key).within_limit;
         let shows_recovery = content.stated.within_limit && !self.has_recovered;
         let has_returned = was_within_limit && !content.stated.within_limit;
-        // Routes, mutes and duplicates depend on these.
         let (new, last) = (&content.stated, stated(&self.last.key));
-        let has_other_labels = new.extra_labels != last.extra_labels
-            || new.source_labels != last.source_labels
-            || new.node_address != last.node_address
-            || new.raised != last.raised
-            || new.incident != last.incident;
         let (composed, sent) = (&content.composed, self.last.facts.composed());
         // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
         let has_new_lender = composed.circumstances.lenders > sent.circumstances.lenders
@@ -154,7 +157,7 @@ impl Entry {
             || shows_recovery
             || has_returned
             || new.catching_up != last.catching_up
-            || has_other_labels
+            || !new.has_same_routing(last)
             || has_new_lender
             || news(composed.circumstances) != news(sent.circumstances)
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
@@ -181,14 +184,20 @@ impl Entry {
             || self.has_expiring_acknowledgement()
     }
 
-    /// Returns whether the severity has been lower for long enough.
-    pub(super) fn is_lower(&self, now: DateTime<Utc>) -> bool {
-        self.lower.is_some_and(|lower| (now - lower.since).abs() >= LOWER_AFTER)
+    /// Returns the work that is due. Each kind of it must also count in [`is_waiting`](Self::is_waiting).
+    pub(super) fn due(&self, now: DateTime<Utc>, interval: TimeDelta) -> Option<Due> {
+        match (&self.gone, self.lower, &self.pending) {
+            (Some(gone), ..) if (now - gone.since).abs() >= GONE_FOR => Some(Due::Close),
+            (_, Some(lower), _) if self.is_lower(now) => Some(Due::LowerSeverity(lower.severity)),
+            _ if self.has_other_lenders => Some(Due::OtherLenders),
+            (.., Some(update)) if self.is_due(update, now, interval) => Some(Due::Update),
+            _ => None,
+        }
     }
 
-    /// Returns whether the problem of an unstable issue has been gone for long enough.
-    pub(super) fn is_gone(&self, now: DateTime<Utc>) -> bool {
-        self.gone.as_ref().is_some_and(|gone| (now - gone.since).abs() >= GONE_FOR)
+    /// Returns whether the severity has been lower for long enough.
+    fn is_lower(&self, now: DateTime<Utc>) -> bool {
+        self.lower.is_some_and(|lower| (now - lower.since).abs() >= LOWER_AFTER)
     }
 
     /// Returns whether an update is urgent, or the last one is long enough ago. The difference counts in both directions, so that

@@ -4,10 +4,11 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::{Kind, ProblemTimes, hints, set_times, stated};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Reading, Resource, time};
 
+use super::Ledger;
 use super::entry::Gone;
 use super::updates::Trigger;
-use super::{Ledger, RETURNS_WITHIN};
 use crate::compose::{Phase, Report};
+use crate::unstable::RETURNS_WITHIN;
 use crate::{Condition, Finding, IssueDetails};
 
 impl Ledger {
@@ -93,11 +94,10 @@ impl Ledger {
         let opening = self.compose(&key, episode, &report).into_event(key.clone(), episode, at);
         let mut opening = IssueEvent { opened_at: time::truncate(since).min(opening.at), ..opening };
         self.onsets.of(&opening).attach(&mut opening);
-        let opening = self.record(opening, at);
+        let opening = self.emit(opening, at);
         if let Some(entry) = self.open.get_mut(&opening.key) {
             (entry.report, entry.subject) = (report, key);
         }
-        self.update_borrowers(&opening.key);
         opening
     }
 

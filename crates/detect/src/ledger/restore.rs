@@ -1,10 +1,10 @@
 //! Restores the ledger from its own events, after a restart.
 
-use chrono::TimeDelta;
 use tidegate_event::{IssueEvent, Origin};
 
 use super::Ledger;
 use super::entry::Entry;
+use super::updates::update_time;
 
 impl Ledger {
     /// Restores the issues that were [open](Ledger::open) in a snapshot.
@@ -49,9 +49,7 @@ impl Ledger {
             return;
         }
         self.open.remove(&event.key);
-        let since_update =
-            TimeDelta::try_milliseconds(event.facts.memo().since_update_ms.unwrap_or(0)).unwrap_or_default();
-        self.record(event.clone().truncated(), event.at.checked_sub_signed(since_update).unwrap_or(event.at));
+        self.record(event.clone().truncated(), update_time(event));
     }
 
     /// Skips the sequence numbers of events that were lost from the journal.

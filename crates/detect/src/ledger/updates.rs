@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{Kind, PagerText, SteadyTimes, set_steady_times, steady_times};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
@@ -73,18 +73,9 @@ impl Ledger {
         if trigger == Trigger::Urgent || entry.must_repeat || entry.is_urgent(&present) {
             return Decision::Update(present);
         }
-        // The event of a remark has the present state of the cluster. If that is more than a remark, a pager would never get it.
-        let has_news = || {
-            entry.pending.is_some()
-                || (trigger == Trigger::Advice && *present.pager_remedy() != entry.last.for_pager().remedy)
-        };
         match self.remark(entry, &present, trigger) {
-            Some(remark) if remark == present && has_news() => Decision::Update(present),
+            Some(remark) if needs_update(entry, &present, &remark, trigger) => Decision::Update(present),
             Some(remark) if remark == present => Decision::Remark(remark),
-            // The former remedy may start a node whose lender has ended, because that node runs now.
-            Some(remark) if remark.composed.circumstances.lenders != entry.last.facts.circumstances().lenders => {
-                Decision::Update(present)
-            }
             _ if entry.is_due(&present, at, self.update_interval) => Decision::Update(present),
             remark => Decision::Delay { update: present, remark: remark.map(Box::new) },
         }
@@ -107,9 +98,7 @@ impl Ledger {
 
     fn emit_update(&mut self, key: &IssueKey, update: Content, at: DateTime<Utc>) -> Option<IssueEvent> {
         let event = update.into_next(&self.open.get(key)?.last, at);
-        let event = self.record(event, at);
-        self.update_borrowers(key);
-        Some(event)
+        Some(self.emit(event, at))
     }
 
     fn emit_remark(&mut self, key: &IssueKey, mut remark: Content, at: DateTime<Utc>) -> Option<IssueEvent> {
@@ -117,14 +106,19 @@ impl Ledger {
         let text = PagerText::of(last);
         remark.pager = Some(Arc::new(PagerText { remark_events: text.remark_events.saturating_add(1), ..text }));
         let mut event = remark.into_next(last, at);
-        event.facts.memo_mut().since_update_ms = Some((event.at - emitted_at).num_milliseconds());
+        keep_update_time(&mut event, emitted_at);
+        Some(self.emit(event, emitted_at))
+    }
+
+    /// Records a new event, and marks the issues that it explains. `emitted_at`: the time of the last update.
+    pub(super) fn emit(&mut self, event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
         let event = self.record(event, emitted_at);
-        self.update_borrowers(key);
-        Some(event)
+        self.update_borrowers(&event.key);
+        event
     }
 
     /// Marks the issues that have gained or lost a lender. The next tick updates them.
-    pub(super) fn update_borrowers(&mut self, changed: &IssueKey) {
+    fn update_borrowers(&mut self, changed: &IssueKey) {
         if !can_lend(changed) {
             return;
         }
@@ -173,4 +167,27 @@ impl Ledger {
         }
         event
     }
+}
+
+/// Returns whether the event of a `remark` would hide a change from pagers, or keep a remedy that is wrong now.
+fn needs_update(entry: &Entry, present: &Content, remark: &Content, trigger: Trigger) -> bool {
+    if remark == present {
+        // The event would have the present state of the cluster, so no later update would bring that to a pager.
+        let has_new_advice = trigger == Trigger::Advice && *present.pager_remedy() != entry.last.for_pager().remedy;
+        entry.pending.is_some() || has_new_advice
+    } else {
+        // The former remedy may start a node whose lender has ended, because that node runs now.
+        remark.composed.circumstances.lenders != entry.last.facts.circumstances().lenders
+    }
+}
+
+/// Saves the time of the last update in an event that is none, so that a restart does not postpone the next update.
+pub(super) fn keep_update_time(event: &mut IssueEvent, updated_at: DateTime<Utc>) {
+    event.facts.memo_mut().since_update_ms = Some((event.at - updated_at).num_milliseconds());
+}
+
+/// Returns the time of the last update up to this event.
+pub(super) fn update_time(event: &IssueEvent) -> DateTime<Utc> {
+    let since = event.facts.memo().since_update_ms.and_then(TimeDelta::try_milliseconds);
+    since.and_then(|since| event.at.checked_sub_signed(since)).unwrap_or(event.at)
 }

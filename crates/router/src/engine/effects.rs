@@ -6,6 +6,8 @@ use tidegate_event::internal::Owner;
 use tidegate_event::{IssueEvent, IssueKey, Name};
 use tidegate_store::Change;
 
+use super::{Engine, services};
+
 /// The results of a step. They go into the same save.
 #[derive(Default)]
 #[must_use]
@@ -82,5 +84,78 @@ impl Effects {
             && changes.is_empty()
             && later_changes.is_empty()
             && !needs_save
+    }
+}
+
+impl Engine {
+    /// Passes the results of a step on: events to the pipeline, and all changes to the next save.
+    pub(super) fn apply(&mut self, mut effects: Effects) {
+        if effects.is_empty() {
+            return;
+        }
+        // The reports become events, so this comes first.
+        self.issues.take_reports(&mut effects);
+        for update in &effects.delayed {
+            self.history.add_delayed(update);
+        }
+        self.history.add_problems(&mut effects.events, self.issues.ledger());
+        self.storage.add(effects.changes);
+        if !effects.events.is_empty() {
+            // A later start closes an issue only if it knows that its resource was configured.
+            self.storage.add(self.issues.take_unsaved_catalog());
+        }
+        // The history needs the deliveries from before the event, so it comes before the pipeline.
+        for event in effects.events.iter().chain(&effects.group_events) {
+            self.record(event, effects.log_source.as_ref());
+        }
+        for (member, integration) in &effects.held_members {
+            self.storage.add(self.history.record_delivery(member, integration, self.issues.ledger()));
+        }
+        for event in effects.events {
+            if event.is_closed() {
+                self.storage.forget_log_issue(&event.key, || self.integrations.has_sent_unsaved(&event.key));
+            }
+            self.integrations.observe(event);
+        }
+        for (tenant, event) in effects.responses {
+            self.apply_response(tenant, event);
+        }
+        self.storage.add_later(effects.later_changes);
+        if effects.needs_save {
+            self.storage.request_save();
+        }
+    }
+
+    /// Adds an event of an issue or a group to the next save, and informs the components that follow the open issues.
+    fn record(&mut self, event: &IssueEvent, log_source: Option<&Name>) {
+        let standings = self.integrations.standings_at_close(event);
+        self.storage.add(self.history.record(event, standings, log_source));
+        self.issue_counts.invalidate();
+        self.mutes.observe(event);
+        self.follow(event);
+    }
+
+    /// Saves an event in which only the response of a tenant has changed, and passes it to that tenant.
+    fn apply_response(&mut self, tenant: Name, mut event: IssueEvent) {
+        // A later event of the same step has this response too.
+        if !self.issues.ledger().is_last(&event) {
+            return;
+        }
+        self.history.add_problems(std::slice::from_mut(&mut event), self.issues.ledger());
+        self.storage.add([self.history.save(&event)]);
+        self.follow(&event);
+        self.integrations.observe_response(tenant, event);
+    }
+
+    /// Informs the components that also need the responses of tenants.
+    fn follow(&mut self, event: &IssueEvent) {
+        self.has_service_change |= services::is_stream(event);
+        self.integrations.keep_for_absent(event);
+    }
+
+    /// Runs a step of a component, and applies its results.
+    pub(super) fn step(&mut self, step: impl FnOnce(&mut Self) -> Effects) {
+        let effects = step(self);
+        self.apply(effects);
     }
 }

@@ -31,8 +31,10 @@ mod issue_counts;
 mod issues;
 mod listeners;
 mod log_losses;
+mod mute_requests;
 mod mutes;
 mod notifications;
+mod orphans;
 mod reconfigure;
 mod requests;
 mod responses;
@@ -50,19 +52,17 @@ use chrono::{DateTime, Utc};
 use futures_util::FutureExt as _;
 use tidegate_delivery::sooner;
 use tidegate_detect::ClusterRounds;
-use tidegate_event::{IssueEvent, Name};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use self::additions::Additions;
 use self::clocks::Clocks;
-use self::effects::Effects;
 use self::freezes::Freezes;
 use self::history::History;
 use self::integrations::{Finished, Integrations, SavedDrops, Surroundings};
 use self::issue_counts::IssueCounts;
+use self::issues::Issues;
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, alert_size};
-use self::issues::{Configured, Issues};
 use self::listeners::Listeners;
 use self::log_losses::LogLosses;
 use self::mutes::Mutes;
@@ -211,60 +211,6 @@ impl Engine {
         RouterError::new(kind, format!("{context}{}", self.integrations.report_unsaved()))
     }
 
-    /// Passes the results of a step on: events to the pipeline, and all changes to the next save.
-    fn apply(&mut self, mut effects: Effects) {
-        if effects.is_empty() {
-            return;
-        }
-        // The reports become events, so this comes first.
-        self.issues.take_reports(&mut effects);
-        for update in &effects.delayed {
-            self.history.add_delayed(update);
-        }
-        self.history.add_problems(&mut effects.events, self.issues.ledger());
-        self.storage.add(effects.changes);
-        if !effects.events.is_empty() {
-            // A later start closes an issue only if it knows that its resource was configured.
-            self.storage.add(self.issues.take_unsaved_catalog());
-        }
-        // The history needs the deliveries from before the event, so it comes before the pipeline.
-        for event in effects.events.iter().chain(&effects.group_events) {
-            self.record(event, effects.log_source.as_ref());
-        }
-        for (member, integration) in &effects.held_members {
-            self.storage.add(self.history.record_delivery(member, integration, self.issues.ledger()));
-        }
-        for event in effects.events {
-            if event.is_closed() {
-                self.storage.forget_log_issue(&event.key, || self.integrations.has_sent_unsaved(&event.key));
-            }
-            self.integrations.observe(event);
-        }
-        for (tenant, event) in effects.responses {
-            self.apply_response(tenant, event);
-        }
-        self.storage.add_later(effects.later_changes);
-        if effects.needs_save {
-            self.storage.request_save();
-        }
-    }
-
-    /// Adds an event of an issue or a group to the next save, and informs the components that follow the open issues.
-    fn record(&mut self, event: &IssueEvent, log_source: Option<&Name>) {
-        let standings = self.integrations.standings_at_close(event);
-        self.storage.add(self.history.record(event, standings, log_source));
-        self.issue_counts.invalidate();
-        self.mutes.observe(event);
-        self.has_service_change |= services::is_stream(event);
-        self.integrations.keep_for_absent(event);
-    }
-
-    /// Runs a step of a component, and applies its results.
-    fn step(&mut self, step: impl FnOnce(&mut Self) -> Effects) {
-        let effects = step(self);
-        self.apply(effects);
-    }
-
     /// Like [`act`](Self::act), and removes the integrations whose alerts are closed.
     async fn act_and_remove(&mut self) -> Instant {
         loop {
@@ -339,31 +285,5 @@ impl Engine {
                 self.step(|engine| engine.sources.share_positions(marks));
             }
         }
-    }
-
-    fn close_issues_of_former_listeners(&mut self) {
-        let former =
-            self.issues.find_open(|key| self.listeners.closing_cause(key, &self.integrations, self.is_takeover));
-        self.step(|engine| engine.issues.close(former));
-    }
-
-    /// Closes the issues and groups that the configuration no longer covers, and ends a takeover.
-    fn close_orphans(&mut self) {
-        self.is_takeover = false;
-        self.step(|engine| engine.integrations.close_unclaimed_groups());
-        let of_integrations = self.integrations.all().map(|integration| integrations::issue_key(integration.name()));
-        let keys = of_integrations.chain(self.sources.issue_keys()).chain(self.log_losses.issue_keys()).collect();
-        let configured = Configured { keys, resources: self.sources.resources() };
-        self.history.remove(&self.issues.dropped_resources(&configured.resources), &configured.resources);
-        self.step(|engine| engine.issues.close_orphans(configured));
-        self.relabel();
-    }
-
-    fn relabel(&mut self) {
-        let effects = self.issues.relabel(self.is_takeover);
-        if !effects.events.is_empty() {
-            self.integrations.set_relabelled();
-        }
-        self.apply(effects);
     }
 }

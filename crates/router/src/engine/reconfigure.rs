@@ -208,7 +208,7 @@ impl Engine {
         if self.is_takeover {
             self.storage.add(self.additions.finish());
             let dropped = self.issues.dropped_resources(&self.sources.resources());
-            self.close_orphans();
+            self.end_takeover();
             self.issues.forget(&dropped);
             self.follow_changes();
             self.close_issues_of_former_listeners();

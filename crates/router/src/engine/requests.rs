@@ -10,8 +10,8 @@ use tokio::sync::mpsc;
 use super::Engine;
 use super::integrations::{FormerAlerts, NextSave, not_found};
 use super::issues::Episodes;
-use super::storage::{ISSUES_STAY, MUTES_STAY, Reply, Requested};
-use crate::handle::{Command, EpisodeMute, MuteChange, Request};
+use super::storage::{ISSUES_STAY, Reply, Requested};
+use crate::handle::{Command, Request};
 use crate::intake_queue::Input;
 use crate::{RouterError, RouterErrorKind, Snapshot};
 
@@ -150,20 +150,6 @@ impl Engine {
         }
     }
 
-    fn change_mute(&mut self, change: MuteChange) -> Result<Requested, RouterError> {
-        self.mutes.validate(&change, self.storage.unsaved_mute_changes(), self.clocks.machine.now())?;
-        self.storage.check_state(MUTES_STAY)?;
-        self.storage.add([change.record()]);
-        Ok(Requested::Mute(change))
-    }
-
-    fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
-        let ledger = self.issues.ledger();
-        let firing = self.integrations.select_to_mute(request.episode, request.origin.as_ref(), ledger);
-        let change = self.mutes.of_episode(request, firing, ledger, self.clocks.machine.now())?;
-        self.change_mute(change)
-    }
-
     fn close_stale(&mut self, episodes: &Episodes, author: &str) -> Result<Requested, RouterError> {
         let mut issues = self.integrations.select(episodes, None, self.issues.ledger())?;
         issues.retain(Ledger::can_close);
@@ -177,22 +163,15 @@ impl Engine {
 
     /// Applies and confirms the requests that are durable.
     pub(super) fn confirm_saved_requests(&mut self) {
-        let mut replies = Vec::new();
-        let mut needs_check = false;
+        let (mut mutes, mut replies) = (Vec::new(), Vec::new());
         while let Some((requested, reply)) = self.storage.pop_saved_request() {
-            if let Requested::Mute(change) = requested {
-                self.has_service_change |= change.added().is_some_and(|mute| !mute.matcher.episodes.is_empty());
-                match self.mutes.activate(&change, self.clocks.machine.now()) {
-                    Some(mute) => self.integrations.add_mute(mute, self.issues.ledger()),
-                    None => needs_check = true,
-                }
-                self.storage.add(self.mutes.apply(change, self.clocks.machine.now()));
+            match requested {
+                Requested::Mute(change) => mutes.push(change),
+                Requested::Acknowledgement(_) | Requested::Close => {}
             }
             replies.push(reply);
         }
-        if needs_check {
-            self.check_mutes();
-        }
+        self.apply_saved_mutes(mutes);
         for reply in replies {
             drop(reply.send(Ok(())));
         }
@@ -202,7 +181,7 @@ impl Engine {
     pub(super) fn refuse_unsaved_requests(&mut self) {
         for requested in self.storage.refuse_requests() {
             match requested {
-                Requested::Mute(change) => self.storage.add([self.mutes.record(change.id())]),
+                Requested::Mute(change) => self.undo_mute(&change),
                 Requested::Acknowledgement(targets) => {
                     self.restore_acknowledgements(&targets, self.clocks.machine.now());
                 }

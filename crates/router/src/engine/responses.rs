@@ -6,12 +6,12 @@
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{TenantPipeline, with_listed};
 use tidegate_event::internal::{Given, GivenFor, Owner};
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Name};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent};
 
+use super::Engine;
 use super::effects::Effects;
 use super::issues::{AcknowledgementChange, Episodes};
 use super::storage::{ACKNOWLEDGEMENT_STAYS, Requested};
-use super::{Engine, services};
 use crate::{RouterError, RouterErrorKind};
 
 const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
@@ -48,35 +48,31 @@ impl Engine {
             (Episodes::One(..), None) => issues.first().map(|issue| issue.episode),
             _ => None,
         };
-        let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.party(&owner));
+        let issues = with_listed(issues, self.issues.ledger().open(), self.integrations.of_owner(&owner));
         change.validate(self.clocks.machine.now())?;
-        let (targets, effects) = match change {
-            AcknowledgementChange::Give(new) => self.give(to_give(issues, requested, &owner, new), new, group)?,
-            AcknowledgementChange::TakeBack(author) => self.take_back(to_take_back(&issues, group, &owner)?, author)?,
+        let targets = match change {
+            AcknowledgementChange::Give(new) => to_give(issues, requested, &owner, new),
+            AcknowledgementChange::TakeBack(_) => to_take_back(&issues, group, &owner)?,
         };
-        self.apply(effects);
+        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+        self.step(|engine| match change {
+            AcknowledgementChange::Give(new) => engine.give(&targets, new, group),
+            AcknowledgementChange::TakeBack(author) => engine.take_back(&targets, author),
+        });
         Ok(Requested::Acknowledgement(targets))
     }
 
-    fn give(
-        &mut self,
-        targets: Vec<Target>,
-        new: &Acknowledgement,
-        group: Option<EpisodeId>,
-    ) -> Result<(Vec<Target>, Effects), RouterError> {
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+    fn give(&mut self, targets: &[Target], new: &Acknowledgement, group: Option<EpisodeId>) -> Effects {
         let now = self.clocks.machine.now();
         let acknowledgement = self.issues.with_default_end(new.clone(), now);
         let given = Given { acknowledgement, given_for: group.map_or(GivenFor::Issue, GivenFor::Group) };
-        let effects = self.issues.acknowledge(&targets, Some(&given), now);
-        Ok((targets, effects))
+        self.issues.acknowledge(targets, Some(&given), now)
     }
 
-    fn take_back(&mut self, targets: Vec<Target>, author: &str) -> Result<(Vec<Target>, Effects), RouterError> {
-        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
-        let mut effects = self.issues.acknowledge(&targets, None, self.clocks.machine.now());
+    fn take_back(&mut self, targets: &[Target], author: &str) -> Effects {
+        let mut effects = self.issues.acknowledge(targets, None, self.clocks.machine.now());
         effects.changes.extend(self.history.take_back(&effects.events, author));
-        Ok((targets, effects))
+        effects
     }
 
     /// Undoes a request that could not be saved.
@@ -84,19 +80,6 @@ impl Engine {
         let mut effects = self.issues.restore_acknowledgements(targets, now);
         effects.changes.extend(effects.events.iter().filter_map(|event| self.history.undo_acknowledgement(event)));
         self.apply(effects);
-    }
-
-    /// Saves an event in which only the response of a tenant has changed, and passes it to that tenant.
-    pub(super) fn apply_response(&mut self, tenant: Name, mut event: IssueEvent) {
-        // A later event of the same step has this response too.
-        if !self.issues.ledger().is_last(&event) {
-            return;
-        }
-        self.history.add_problems(std::slice::from_mut(&mut event), self.issues.ledger());
-        self.storage.add([self.history.save(&event)]);
-        self.has_service_change |= services::is_stream(&event);
-        self.integrations.keep_for_absent(&event);
-        self.integrations.observe_response(tenant, event);
     }
 }
 
@@ -129,25 +112,33 @@ fn to_take_back(issues: &[IssueEvent], group: Option<EpisodeId>, by: &Owner) -> 
     }
     // A group with one member stands for that issue.
     if let (Some(group), [_, _, ..]) = (group, issues) {
-        let shows_acknowledgement = issues.iter().all(|issue| issue.seen_by(by).acknowledgement().is_some());
-        targets = of_group(targets, group, shows_acknowledgement)?;
+        targets = of_group(targets, group, shown_subject(issues, by))?;
     }
     // The operator's event comes last, so that a tenant does not see its own acknowledgement in it.
     targets.sort_by_key(|target| target.owner == Owner::Operator);
     Ok(targets)
 }
 
+/// Returns the subject of the latest acknowledgement by `owner`, if the group is shown to it as acknowledged.
+fn shown_subject(members: &[IssueEvent], owner: &Owner) -> Option<GivenFor> {
+    if members.iter().any(|member| member.seen_by(owner).acknowledgement().is_none()) {
+        return None;
+    }
+    let latest = members.iter().filter_map(|member| member.given_by(owner)).max_by_key(|it| it.acknowledgement.at);
+    latest.map(|given| given.given_for)
+}
+
 /// Selects the acknowledgements that end with the take-back of a group.
-fn of_group(mut all: Vec<Target>, group: EpisodeId, shows_acknowledgement: bool) -> Result<Vec<Target>, RouterError> {
+fn of_group(mut all: Vec<Target>, group: EpisodeId, shown: Option<GivenFor>) -> Result<Vec<Target>, RouterError> {
     let is_own = |target: &Target| target.is_for(GivenFor::Group(group)) || target.is_for(GivenFor::Unknown);
-    if all.iter().any(is_own) || !shows_acknowledgement {
-        all.retain(is_own);
-        return Ok(all);
+    match shown {
+        _ if all.iter().any(is_own) => all.retain(is_own),
+        None => all.clear(),
+        // A chat and a pager have separate groups for the same alerts.
+        Some(other @ GivenFor::Group(_)) => all.retain(|target| target.is_for(other)),
+        Some(GivenFor::Issue | GivenFor::Unknown) => {
+            return Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_MEMBER));
+        }
     }
-    // A chat and a pager have separate groups for the same alerts, and each shows the latest acknowledgement of its members.
-    match all.iter().filter_map(Target::given).max_by_key(|given| given.acknowledgement.at).map(|given| given.given_for)
-    {
-        Some(other @ GivenFor::Group(_)) => Ok(all.into_iter().filter(|target| target.is_for(other)).collect()),
-        _ => Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, OF_MEMBER)),
-    }
+    Ok(all)
 }

@@ -26,7 +26,7 @@ impl Engine {
         let listed = self.unacknowledged_streams(&streams, now);
 
         let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
-        let party = |tenant: Option<&str>| self.integrations.party(&TenantPipeline::owner(tenant));
+        let party = |tenant: Option<&str>| self.integrations.of_owner(&TenantPipeline::owner(tenant));
         let changes = self.mutes.add_listed_streams(&streams, party, is_changing);
         if !changes.is_empty() {
             self.storage.add(changes);
@@ -49,7 +49,7 @@ impl Engine {
             };
             let handled = stalled().filter(|issue| given(issue).is_some());
             let others = stalled().filter(|issue| issue.seen_by(&owner).acknowledgement().is_none());
-            for (first, stream) in listed_streams(handled, others, &self.integrations.party(&owner)) {
+            for (first, stream) in listed_streams(handled, others, &self.integrations.of_owner(&owner)) {
                 listed
                     .extend(given(first).map(|given| (Target { owner: owner.clone(), issue: stream.clone() }, given)));
             }

@@ -150,7 +150,7 @@ impl Engine {
             self.step(|engine| engine.issues.keep_orphans(engine.sources.resources()));
             self.relabel();
         } else {
-            self.close_orphans();
+            self.end_takeover();
         }
         self.sources.restore_issues(|key| self.issues.has_own(key));
         self.step(|engine| engine.sources.update_resting(&engine.issues));

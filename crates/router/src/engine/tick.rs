@@ -93,16 +93,4 @@ impl Engine {
         }
         self.storage.add_later(self.saved_drops.update(counts, &self.issues));
     }
-
-    /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
-    pub(super) fn check_mutes(&mut self) {
-        let now = self.clocks.machine.now();
-        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
-        let checked = self.mutes.check(now, is_changing);
-        self.storage.add_later(checked.changes);
-        self.storage.add_later(self.history.record_mute_ends(checked.ended, now));
-        if let Some(active) = checked.active {
-            self.integrations.set_mutes(active, self.issues.ledger());
-        }
-    }
 }

@@ -1,5 +1,7 @@
 //! What a destination has.
 
+mod changes;
+
 use std::borrow::Cow;
 
 use chrono::{DateTime, TimeDelta, Utc};

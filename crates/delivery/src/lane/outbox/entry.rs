@@ -190,6 +190,17 @@ impl Entry {
         &mut self.episodes[index]
     }
 
+    /// Queues the event of an ended delivery again, unless a newer one waits. Returns the one that waits.
+    pub(super) fn put_back(&mut self, waiting: Waiting) -> &mut Waiting {
+        self.episode_or_new(waiting.stamp().episode).pending.get_or_insert(waiting)
+    }
+
+    /// Like [`put_back`](Self::put_back), for an attempt at `at` or later.
+    pub(super) fn retry_at(&mut self, waiting: Waiting, at: DateTime<Utc>) {
+        self.not_before = Some(at);
+        self.put_back(waiting);
+    }
+
     /// Returns the oldest episode with an event to send, unless it is overtaken.
     pub(super) fn head(&self) -> Option<(&Episode, &Waiting)> {
         self.episodes.iter().skip(self.overtaken()).find_map(|episode| Some((episode, episode.pending.as_ref()?)))

@@ -20,8 +20,8 @@ use crate::lane::{Stamp, Ticket};
 pub(super) struct Proof {
     unproven: Unproven,
     /// The last accepted alert, and the last rejection of a new page. Concurrent calls can end in any order.
-    last_accepted: Option<Position>,
-    last_rejected: Option<Position>,
+    last_accepted: Option<SendOrder>,
+    last_rejected: Option<SendOrder>,
 }
 
 /// The saved part of a [`Proof`].
@@ -35,7 +35,7 @@ pub(crate) struct Unproven {
 
 /// The call of a delivery, and its index in that call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Position(pub(super) Ticket, pub(super) usize);
+pub(super) struct SendOrder(pub(super) Ticket, pub(super) usize);
 
 /// The last rejection of an episode, until the service accepts one of its events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ pub(super) struct Recipient(u32);
 impl Recipient {
     pub(super) fn of(profile: &Profile) -> Self {
         let key = profile.address_hash().unwrap_or_default().to_be_bytes();
-        Self(short_hash(profile.destination().bytes().chain(key)))
+        Self(folded_hash(profile.destination().bytes().chain(key)))
     }
 }
 
@@ -102,38 +102,38 @@ impl Proof {
     pub(super) fn record(
         &mut self,
         sent: &Event,
-        (recipient, position): (Recipient, Position),
+        (recipient, order): (Recipient, SendOrder),
         outcome: &Outcome,
         delivered: &mut Delivered,
     ) {
         match outcome {
-            Outcome::Accepted(_) => self.accepted(sent, position, &mut delivered.rejected),
+            Outcome::Accepted(_) => self.accepted(sent, order, &mut delivered.rejected),
             Outcome::Rejected(_) => {
                 let page = Page::new(sent, notifies(sent, delivered), recipient);
-                self.rejected(page, position, &mut delivered.rejected);
+                self.rejected(page, order, &mut delivered.rejected);
             }
             Outcome::Failed(_) | Outcome::Untouched => {}
         }
     }
 
-    fn accepted(&mut self, event: &Event, position: Position, saved: &mut Option<Box<Rejected>>) {
+    fn accepted(&mut self, event: &Event, order: SendOrder, saved: &mut Option<Box<Rejected>>) {
         if saved.take().is_some_and(|rejected| self.is_unproven(&rejected)) {
             self.unproven.count -= 1;
         }
         if needs_attention(event) {
-            self.last_accepted = self.last_accepted.max(Some(position));
-            if self.last_rejected.is_none_or(|rejected| rejected < position) {
+            self.last_accepted = self.last_accepted.max(Some(order));
+            if self.last_rejected.is_none_or(|rejected| rejected < order) {
                 self.prove_all();
             }
         }
     }
 
-    fn rejected(&mut self, page: Page, position: Position, saved: &mut Option<Box<Rejected>>) {
+    fn rejected(&mut self, page: Page, order: SendOrder, saved: &mut Option<Box<Rejected>>) {
         let is_new = saved.as_ref().is_none_or(|former| page.is_new_since(&former.page));
         let mut rejected = Rejected { page, round: saved.as_ref().and_then(|former| former.round) };
-        if is_new && self.last_accepted.is_none_or(|accepted| accepted < position) {
+        if is_new && self.last_accepted.is_none_or(|accepted| accepted < order) {
             self.unproven.count = self.unproven.count.saturating_add(u32::from(!self.is_unproven(&rejected)));
-            self.last_rejected = self.last_rejected.max(Some(position));
+            self.last_rejected = self.last_rejected.max(Some(order));
             rejected.round = Some(self.unproven.round);
         }
         *saved = Some(Box::new(rejected));
@@ -159,7 +159,7 @@ impl Unproven {
 
 impl Rejected {
     /// Converts the mark of 0.1.7 for an alert that others have passed. `page`: the severity that it should have notified people of.
-    pub(super) fn passed(event: &Event, page: Option<Severity>, profile: &Profile) -> Self {
+    pub(super) fn of_0_1_7(event: &Event, page: Option<Severity>, profile: &Profile) -> Self {
         let notifies = page.is_some_and(|page| page >= Stamp::of(event).severity);
         Self { page: Page::new(event, notifies, Recipient::of(profile)), round: None }
     }
@@ -218,10 +218,11 @@ fn needs_attention(event: &Event) -> bool {
 /// Returns a hash that stays the same when the severity of the member changes.
 fn member_hash(alert: &GroupedAlert) -> u32 {
     let labels = alert.labels.iter().filter(|(name, _)| &***name != "severity");
-    short_hash(labels.flat_map(<[_; 2]>::from).flat_map(|text| text.bytes().chain([0xff])))
+    folded_hash(labels.flat_map(<[_; 2]>::from).flat_map(|text| text.bytes().chain([0xff])))
 }
 
-fn short_hash(bytes: impl Iterator<Item = u8>) -> u32 {
+/// Returns the FNV-1a hash, folded to 32 bits. It is saved, so it must not change.
+fn folded_hash(bytes: impl Iterator<Item = u8>) -> u32 {
     let hash = stable_hash(bytes);
     u32::try_from((hash >> 32) ^ (hash & u64::from(u32::MAX))).unwrap_or_default()
 }
@@ -232,8 +233,8 @@ mod tests {
 
     use super::*;
 
-    fn position(call: u64) -> Position {
-        Position(Ticket(call), 0)
+    fn order(call: u64) -> SendOrder {
+        SendOrder(Ticket(call), 0)
     }
 
     /// Returns whether a proof is missing after the calls have ended in this order. The call 2 is rejected.
@@ -241,8 +242,8 @@ mod tests {
         let (mut proof, event) = (Proof::default(), Event::from(sample::issue()));
         for call in ends {
             match call {
-                2 => proof.rejected(Page::new(&event, true, Recipient(0)), position(call), &mut None),
-                _ => proof.accepted(&event, position(call), &mut None),
+                2 => proof.rejected(Page::new(&event, true, Recipient(0)), order(call), &mut None),
+                _ => proof.accepted(&event, order(call), &mut None),
             }
         }
         proof.unproven.count > 0

@@ -19,15 +19,16 @@ const LONGEST_PAGE_WAIT: Duration = Duration::from_mins(15);
 /// The entries whose last attempt was rejected, by their index in the outbox.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rejections {
-    all: BTreeMap<usize, Rejection>,
+    /// Those that are no dead letters.
+    attempts: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
     waiting: BTreeSet<usize>,
-    /// The pages that are dead letters, and are still retried.
-    letters: BTreeMap<usize, KeptPage>,
+    /// The pages and the closes of incidents that are dead letters, and are still retried.
+    letters: BTreeMap<usize, RetriedLetter>,
 }
 
 #[derive(Debug, Clone)]
-struct KeptPage {
+struct RetriedLetter {
     letter: DeliveryId,
     waits: u32,
 }
@@ -36,7 +37,7 @@ struct KeptPage {
 struct Rejection {
     is_next_plain: bool,
     /// The number of events that were accepted or under way before its first rejection.
-    earlier: u64,
+    accepted_before: u64,
     /// The most events that have waited together with it. A quota may let them pass one by one, so that many must pass.
     most_waiting: usize,
     waits: usize,
@@ -54,7 +55,7 @@ impl Rejection {
     /// Returns whether enough events have passed to rule out a quota: one for this entry, and one for each of the `others` that
     /// are rejected now or have waited with it. `accepted`: the number of all accepted events.
     fn concerns_event(&self, accepted: u64, others: usize) -> bool {
-        accepted.saturating_sub(self.earlier) >= self.most_waiting.max(others + 1) as u64
+        accepted.saturating_sub(self.accepted_before) >= self.most_waiting.max(others + 1) as u64
     }
 
     /// Counts a wait, and returns its length. `waiting`: the number of entries that wait.
@@ -67,7 +68,7 @@ impl Rejection {
 
 impl Rejections {
     pub(super) fn is_next_plain(&self, entry: usize) -> bool {
-        self.all.get(&entry).is_some_and(|rejection| rejection.is_next_plain)
+        self.attempts.get(&entry).is_some_and(|rejection| rejection.is_next_plain)
     }
 
     pub(super) fn is_waiting(&self, entry: usize) -> bool {
@@ -76,23 +77,27 @@ impl Rejections {
 
     /// Returns the dead letter of an entry that is still retried.
     pub(super) fn letter(&self, entry: usize) -> Option<DeliveryId> {
-        self.letters.get(&entry).map(|page| page.letter)
+        self.letters.get(&entry).map(|retried| retried.letter)
     }
 
-    /// Keeps a page although it is the dead letter `letter`. Returns its wait.
-    pub(super) fn keep_page(&mut self, entry: usize, letter: DeliveryId) -> Duration {
+    /// Retries an event although it is the dead letter `letter`. Returns its wait.
+    pub(super) fn retry_letter(&mut self, entry: usize, letter: DeliveryId) -> Duration {
         self.waiting.remove(&entry);
-        self.all.remove(&entry);
-        let page = self.letters.entry(entry).or_insert(KeptPage { letter, waits: 0 });
-        page.waits = page.waits.saturating_add(1);
-        LONGEST_WAIT.saturating_mul(page.waits).min(LONGEST_PAGE_WAIT)
+        self.attempts.remove(&entry);
+        let retried = self.letters.entry(entry).or_insert(RetriedLetter { letter, waits: 0 });
+        retried.waits = retried.waits.saturating_add(1);
+        LONGEST_WAIT.saturating_mul(retried.waits).min(LONGEST_PAGE_WAIT)
     }
 
-    /// Records a rejection. `accepted` is the number of accepted events; `earlier` counts those that were sent before this one.
-    pub(super) fn add(&mut self, entry: usize, earlier: u64, accepted: u64) -> AfterRejection {
-        let others = self.all.len() - usize::from(self.all.contains_key(&entry));
-        let rejection =
-            self.all.entry(entry).or_insert(Rejection { is_next_plain: false, earlier, most_waiting: 0, waits: 0 });
+    /// Records a rejection. `accepted` is the number of accepted events; `accepted_before` counts those that were sent before this one.
+    pub(super) fn add(&mut self, entry: usize, accepted_before: u64, accepted: u64) -> AfterRejection {
+        let others = self.attempts.len() - usize::from(self.attempts.contains_key(&entry));
+        let rejection = self.attempts.entry(entry).or_insert(Rejection {
+            is_next_plain: false,
+            accepted_before,
+            most_waiting: 0,
+            waits: 0,
+        });
         // The full and the plain text take turns.
         rejection.is_next_plain = !rejection.is_next_plain;
         if rejection.is_next_plain {
@@ -108,15 +113,15 @@ impl Rejections {
 
     /// Takes the rejections of the entry `former` from `before` a reload, for the same subject in `entry`.
     pub(super) fn resume(&mut self, entry: usize, before: &mut Self, former: usize) {
-        self.all.extend(before.all.remove(&former).map(|rejection| (entry, rejection)));
+        self.attempts.extend(before.attempts.remove(&former).map(|rejection| (entry, rejection)));
         self.waiting.extend(before.waiting.contains(&former).then_some(entry));
-        self.letters.extend(before.letters.remove(&former).map(|page| (entry, page)));
+        self.letters.extend(before.letters.remove(&former).map(|retried| (entry, retried)));
     }
 
     /// Returns whether the entry had a rejection.
     pub(super) fn remove(&mut self, entry: usize) -> bool {
         self.waiting.remove(&entry);
         let had_letter = self.letters.remove(&entry).is_some();
-        self.all.remove(&entry).is_some() || had_letter
+        self.attempts.remove(&entry).is_some() || had_letter
     }
 }

@@ -92,7 +92,7 @@ impl Outbox {
             delivered.circumstances = delivered.circumstances.without_remarks();
         }
         if delivered.is_rejected_alone {
-            delivered.rejected = Some(Rejected::passed(event, delivered.rejected_page, &self.profile).into());
+            delivered.rejected = Some(Rejected::of_0_1_7(event, delivered.rejected_page, &self.profile).into());
         }
         // The event was never sent: it was held or not yet due.
         let is_unsent = waiting.is_some() && !delivered.is_seen;

@@ -1,13 +1,13 @@
 //! Records the outcome of each delivery.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, Notice, time};
+use tidegate_event::Event;
 use tidegate_sink::{Delivery, Keeps, Outcome, Receipt, SinkError};
 use tidegate_store::Change;
 
 use super::entry::{Entry, Episode};
 use super::overtaking::{Overtaking, Passed};
-use super::proof::Position;
+use super::proof::SendOrder;
 use super::send::Call;
 use super::{Delivered, Fingerprint, Outbox, Purpose, Waiting};
 use crate::StoryKind;
@@ -57,18 +57,18 @@ impl Outbox {
         let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, false, gate, now);
         let postponement = Attempt::postponement(&outcomes.all);
         // The events that were accepted before this call, or may still be. They do not count as having passed a rejected one.
-        let mut earlier = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
+        let mut accepted_before = gate.accepted() + self.in_flight() as u64 - outcomes.accepted as u64;
         for (index, ((id, delivery), outcome)) in deliveries.into_iter().zip(outcomes.all).enumerate() {
-            earlier += u64::from(matches!(outcome, Outcome::Accepted(_)));
+            accepted_before += u64::from(matches!(outcome, Outcome::Accepted(_)));
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
             if let Some(Episode { delivered, .. }) = self.entries[id].episode_mut(waiting.stamp().episode) {
-                self.proof.record(&delivery.event, (recipient, Position(ticket, index)), &outcome, delivered);
+                self.proof.record(&delivery.event, (recipient, SendOrder(ticket, index)), &outcome, delivered);
             }
             let ended = Ended { id, waiting, delivery, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
             match ended.purpose() {
                 Some(Purpose::Move) => self.settle_move(ended, outcome, gate),
-                _ => changes.extend(self.settle_delivery(ended, outcome, earlier, gate)),
+                _ => changes.extend(self.settle_delivery(ended, outcome, accepted_before, gate)),
             }
             self.report_progress(id);
             self.changed(id, now);
@@ -80,14 +80,20 @@ impl Outbox {
     }
 
     /// Returns the change of its dead letter, if there is one.
-    fn settle_delivery(&mut self, ended: Ended, outcome: Outcome, earlier: u64, gate: &mut Gate) -> Option<Change> {
+    fn settle_delivery(
+        &mut self,
+        ended: Ended,
+        outcome: Outcome,
+        accepted_before: u64,
+        gate: &mut Gate,
+    ) -> Option<Change> {
         match outcome {
             Outcome::Accepted(receipt) if self.entries[ended.id].overtaken() > 0 => {
                 self.record_overtaking(ended, receipt);
             }
             Outcome::Accepted(receipt) if ended.is_response() => self.record_response(ended, receipt),
             Outcome::Accepted(receipt) => return self.record_acceptance(&ended, receipt),
-            Outcome::Rejected(reason) => return self.record_rejection(ended, reason, earlier, gate),
+            Outcome::Rejected(reason) => return self.record_rejection(ended, reason, accepted_before, gate),
             Outcome::Failed(error) => self.record_failure(ended, &error, gate),
             Outcome::Untouched => self.postpone(ended, gate),
         }
@@ -123,18 +129,16 @@ impl Outbox {
         let episode = entry.episode(ended.waiting.stamp().episode)?;
         let mut attempt = Attempt::new(&ended.delivery.event, outcome, ended.at + self.clock_offset)?;
         attempt.purpose = ended.purpose().and_then(StoryKind::of_delivery);
-        if matches!(outcome, Outcome::Untouched) {
-            attempt.words = postponement.map(str::to_owned);
-        }
-        if matches!(outcome, Outcome::Accepted(_)) && self.rejections.is_next_plain(ended.id) {
-            attempt.words = Some("sent as plain text, after the rejection of the full text".to_owned());
-        }
+        let is_moved = matches!(&*ended.delivery.event, Event::Issue(issue) if issue.is_moved());
+        attempt.words = match outcome {
+            Outcome::Untouched => postponement.map(str::to_owned),
+            Outcome::Accepted(_) if is_moved => Some("moved to other recipients".to_owned()),
+            Outcome::Accepted(_) if self.rejections.is_next_plain(ended.id) => {
+                Some("sent as plain text, after the rejection of the full text".to_owned())
+            }
+            _ => attempt.words,
+        };
         let Delivered { accepted, earlier_attempts, .. } = episode.delivered;
-        if matches!(outcome, Outcome::Accepted(_))
-            && matches!(&*ended.delivery.event, Event::Issue(issue) if issue.is_moved())
-        {
-            attempt.words = Some("moved to other recipients".to_owned());
-        }
         let is_first = matches!(outcome, Outcome::Accepted(_)) && accepted.is_none() && earlier_attempts.is_none();
         let number = episode.delivered.all_attempts();
         let save = if is_first { Attempt::first_delivery } else { Attempt::change };
@@ -156,7 +160,7 @@ impl Outbox {
                 (ended.at + self.clock_offset - issue.at).to_std().unwrap_or_default(),
             );
         }
-        delivered.record_acceptance(ended, receipt);
+        delivered.accept(ended, receipt);
         // An accepted close may resolve an episode that has overtaken it.
         self.entries[ended.id].overtaking = Overtaking::No;
         let letter = self.again.settled(ended.delivery.id).or(self.rejections.letter(ended.id));
@@ -169,22 +173,23 @@ impl Outbox {
         let has_own_message = self.profile.keeps() == Keeps::Messages && !self.profile.has_separate_updates();
         self.finish(&ended);
         let entry = &mut self.entries[ended.id];
-        let Episode { delivered, pending, .. } = entry.episode_or_new(ended.waiting.stamp().episode);
+        let delivered = &mut entry.episode_or_new(ended.waiting.stamp().episode).delivered;
         delivered.is_seen = true;
         delivered.receipt = if has_own_message { receipt.clone() } else { None };
-        pending.get_or_insert_with(|| ended.waiting.clone());
+        entry.put_back(ended.waiting.clone());
         entry.overtaking = Overtaking::Passed(Box::new(Passed { ended, receipt }));
     }
 
     /// Records that a held alert shows a response. Its event waits for the end of the hold, with all other changes.
     pub(super) fn record_response(&mut self, ended: Ended, receipt: Option<Receipt>) {
         self.finish(&ended);
-        let Episode { delivered, pending, .. } = self.entries[ended.id].episode_or_new(ended.waiting.stamp().episode);
+        let entry = &mut self.entries[ended.id];
+        let delivered = &mut entry.episode_or_new(ended.waiting.stamp().episode).delivered;
         // The end of an acknowledgement must still notify people after the hold.
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of).or(delivered.acknowledgement);
         delivered.mute = ended.waiting.mute;
         delivered.receipt = receipt.or(delivered.receipt.take());
-        pending.get_or_insert(ended.waiting).plan = None;
+        entry.put_back(ended.waiting).plan = None;
     }
 
     /// Lets the event wait for its retry.
@@ -200,16 +205,13 @@ impl Outbox {
         if ended.waiting.stamp().closes && error.is_of_item() && self.profile.keeps() == Keeps::Messages {
             entry.overtake(ended.at);
         }
-        let episode = entry.episode_or_new(ended.waiting.stamp().episode);
-        episode.delivered.record_failure(&ended, error, self.profile.keeps());
-        episode.pending.get_or_insert(ended.waiting);
+        entry.episode_or_new(ended.waiting.stamp().episode).delivered.fail(&ended, error, self.profile.keeps());
+        entry.put_back(ended.waiting);
     }
 
     /// Postpones an event that the sink has not attempted.
     fn postpone(&mut self, ended: Ended, gate: &mut Gate) {
-        let entry = &mut self.entries[ended.id];
-        entry.not_before = Some(later(ended.at, gate.wait(1)));
-        entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
+        self.entries[ended.id].retry_at(ended.waiting, later(ended.at, gate.wait(1)));
     }
 
     /// Ends the attempts for an event that was accepted or rejected. A close ends its episode too.
@@ -223,57 +225,6 @@ impl Outbox {
             // After a crash, a repeated close would close the alert of the next episode.
             entry.saved_with = None;
             self.remove_episode(ended.id, stamp.episode);
-        }
-    }
-}
-
-impl Delivered {
-    /// Records that the destination has the event of a delivery.
-    fn record_acceptance(&mut self, ended: &Ended, receipt: Option<Receipt>) {
-        let (stamp, purpose, at) = (ended.waiting.stamp(), ended.purpose(), time::truncate(ended.at));
-        // An edit keeps the time of the last page, so this must come before the new state.
-        let last_page = self.received().map(|received| received.notified_at);
-        self.notified_at = if purpose == Some(Purpose::Edit) { last_page } else { None };
-        if matches!(purpose, Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
-            self.raised_at = Some(at);
-        }
-        if purpose.is_some_and(Purpose::notifies) {
-            self.announced = None;
-        }
-
-        let issue = ended.waiting.issue();
-        (self.accepted, self.accepted_order) = (Some((stamp.severity, at)), stamp.order);
-        self.is_recovered = issue.is_some_and(IssueEvent::is_recovered);
-        self.circumstances = issue.map(|issue| issue.facts.circumstances()).unwrap_or_default();
-        self.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
-        self.mute = None;
-        self.receipt = receipt.or(self.receipt.take());
-
-        self.is_seen = true;
-        (self.is_in_doubt, self.may_be_acknowledged, self.may_be_closed) = (false, false, false);
-    }
-
-    /// Records the changes that a failed delivery may have made at the destination.
-    fn record_failure(&mut self, ended: &Ended, error: &SinkError, keeps: Keeps) {
-        self.is_seen |= error.kind().may_have_applied();
-        self.is_in_doubt |= error.kind().may_have_applied();
-        if let Some(receipt) = error.receipt() {
-            self.receipt = Some(receipt.clone());
-            // The receipt has the progress of the new page, which the retry must not repeat.
-            if let Event::Issue(issue) = &*ended.delivery.event
-                && issue.notice() == Some(Notice::AcknowledgementEnded)
-            {
-                self.may_be_acknowledged = false;
-            }
-        }
-        let may_have_changed = error.kind().may_have_applied() || error.receipt().is_some();
-        if may_have_changed && keeps == Keeps::Alerts {
-            // The next event must not wait for the update interval, even if the severity has fallen again.
-            self.may_be_closed |= ended.purpose() == Some(Purpose::RaiseSeverity);
-            // The pager may be acknowledged now, so it needs an event even if the acknowledgement ends before the retry.
-            if self.acknowledgement != ended.waiting.acknowledgement().map(Fingerprint::of) {
-                self.acknowledgement = Some(Fingerprint::UNKNOWN);
-            }
         }
     }
 }

@@ -11,64 +11,77 @@ use super::settle::Ended;
 use super::{Outbox, Purpose, agent};
 use crate::lane::{DeadLetter, Gate, later};
 
+/// The next step for an event whose full and plain text were both rejected.
+enum Verdict {
+    Wait(Duration),
+    /// It is a close that delays the next episode. That gets the next attempt if it is due; otherwise the close waits.
+    Yield(Duration),
+    GiveUp,
+}
+
 impl Outbox {
-    /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
+    /// Returns the dead letter, if the rejection is final. `accepted_before`: the events that were accepted or under way before this one.
     pub(super) fn record_rejection(
         &mut self,
         ended: Ended,
         reason: Reason,
-        earlier: u64,
+        accepted_before: u64,
         gate: &mut Gate,
     ) -> Option<Change> {
-        let episode = ended.waiting.stamp().episode;
-        let verdict = self.judge(&ended, earlier, gate);
+        let wait = match self.rejections.add(ended.id, accepted_before, gate.accepted()) {
+            AfterRejection::SendPlain => {
+                if !gate.is_rejecting() {
+                    tracing::warn!(integration = %self.integration, %reason,
+                        "the service has rejected an event; sending it as plain text");
+                }
+                self.entries[ended.id].put_back(ended.waiting);
+                return None;
+            }
+            AfterRejection::Wait(wait) => Some(wait),
+            AfterRejection::DeadLetter => None,
+        };
+        self.entries[ended.id].stop_overtaking();
+        let verdict = wait.map_or(Verdict::GiveUp, |wait| self.judge(&ended, wait));
         let entry = &mut self.entries[ended.id];
-        if verdict != AfterRejection::SendPlain && !ended.is_response() {
-            entry.episode_or_new(episode).rejected_at = Some(ended.at);
+        if !ended.is_response() {
+            entry.episode_or_new(ended.waiting.stamp().episode).rejected_at = Some(ended.at);
         }
-        match verdict {
-            AfterRejection::DeadLetter => return Some(self.give_up(ended, reason)),
-            AfterRejection::Wait(wait) => {
-                entry.not_before = Some(later(ended.at, wait));
-                gate.record_rejections(&reason, ended.at);
+        let wait = match verdict {
+            Verdict::GiveUp => return Some(self.give_up(ended, reason)),
+            Verdict::Wait(wait) => wait,
+            Verdict::Yield(wait) => {
+                if entry.overtake(ended.at) {
+                    Duration::ZERO
+                } else {
+                    wait
+                }
             }
-            AfterRejection::SendPlain if !gate.is_rejecting() => {
-                tracing::warn!(integration = %self.integration, %reason,
-                "the service has rejected an event; sending it as plain text");
-            }
-            AfterRejection::SendPlain => {}
-        }
-        entry.episode_or_new(episode).pending.get_or_insert(ended.waiting);
+        };
+        gate.record_rejections(&reason, ended.at);
+        entry.retry_at(ended.waiting, later(ended.at, wait));
         None
     }
 
-    /// Returns the consequence of a rejection, and selects the episode for the next attempt.
-    fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> AfterRejection {
-        let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
-        let entry = &mut self.entries[ended.id];
+    /// Returns the verdict on an event that would `wait` by the count of its rejections.
+    fn judge(&self, ended: &Ended, wait: Duration) -> Verdict {
+        let entry = &self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
-        let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
         // Without the close, a pager would add the next episode to its acknowledged incident.
         let is_acknowledged = entry.episodes.first().is_some_and(|episode| episode.delivered.acknowledgement.is_some());
         let needs_close = is_acknowledged && self.profile.keeps() == Keeps::Alerts;
-        if verdict != AfterRejection::SendPlain {
-            entry.stop_overtaking();
-        }
-        match verdict {
-            AfterRejection::Wait(_) if matches!(entry.overtaking, Overtaking::Passed(_)) => AfterRejection::DeadLetter,
-            AfterRejection::Wait(_) if delays_next_episode && !needs_close && entry.overtake(ended.at) => {
-                AfterRejection::Wait(Duration::ZERO)
-            }
-            AfterRejection::Wait(_) if is_letter && entry.episodes.len() == 1 => AfterRejection::DeadLetter,
-            other => other,
+        match entry.episodes.len() {
+            _ if matches!(entry.overtaking, Overtaking::Passed(_)) => Verdict::GiveUp,
+            1 if is_letter => Verdict::GiveUp,
+            2.. if ended.waiting.stamp().closes && !needs_close => Verdict::Yield(wait),
+            _ => Verdict::Wait(wait),
         }
     }
 
     /// Returns the dead letter of a rejected event. An event that notifies people is still retried.
     fn give_up(&mut self, ended: Ended, reason: Reason) -> Change {
-        let earlier = self.rejections.letter(ended.id);
-        self.rejected += u64::from(earlier.is_none());
-        let before = self.again.settled(ended.delivery.id).or(earlier);
+        let retried = self.rejections.letter(ended.id);
+        self.rejected += u64::from(retried.is_none());
+        let before = self.again.settled(ended.delivery.id).or(retried);
         let letter =
             DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at + self.clock_offset);
         // An incident that stays open would swallow the next page.
@@ -78,10 +91,8 @@ impl Outbox {
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.record_response(ended, None),
             Some(purpose) if purpose.notifies() || closes_incident => {
-                let wait = self.rejections.keep_page(ended.id, letter.id);
-                let entry = &mut self.entries[ended.id];
-                entry.not_before = Some(later(ended.at, wait));
-                entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
+                let wait = self.rejections.retry_letter(ended.id, letter.id);
+                self.entries[ended.id].retry_at(ended.waiting, later(ended.at, wait));
             }
             Some(Purpose::Close) => {
                 self.finish(&ended);

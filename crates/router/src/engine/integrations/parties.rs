@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
 use chrono::{DateTime, Utc};
-use tidegate_delivery::{TenantPipeline, sooner};
-use tidegate_event::internal::{TENANT_LABEL, stated};
+use tidegate_delivery::{Integration, TenantPipeline, sooner};
+use tidegate_event::internal::{Owner, TENANT_LABEL, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 use super::state::{IntegrationState, Wake};
@@ -47,6 +47,10 @@ pub(super) struct Parties {
 }
 
 impl Party {
+    pub(super) fn configured(&self) -> impl Iterator<Item = &Integration> {
+        self.states().map(|state| &state.integration)
+    }
+
     fn of_tenant(pipeline: TenantPipeline) -> Box<Self> {
         Box::new(Self { tenant: Some(pipeline), is_changed: true, ..Self::default() })
     }
@@ -89,7 +93,7 @@ impl Parties {
     /// Adds an integration with a new name.
     pub(super) fn insert(&mut self, state: IntegrationState) {
         let (name, subscription) = (state.integration.name().clone(), state.integration.subscription());
-        if let Some(tenant) = subscription.isolated_tenant().map(|tenant| TenantPipeline::id(tenant)) {
+        if let Owner::Tenant(tenant) = state.integration.owner().clone() {
             for cluster in subscription.clusters() {
                 self.by_cluster.entry(cluster.clone()).or_default().insert(name.clone());
             }
@@ -255,7 +259,9 @@ impl Parties {
     /// Passes an event to some tenants, and lets them follow its issue until it closes.
     pub(super) fn pass_event(&mut self, issue: &IssueEvent, tenants: BTreeSet<TenantId>) {
         for tenant in &tenants {
-            self.wake(tenant).and_then(|party| party.tenant.as_mut()).into_iter().for_each(|it| it.observe(issue));
+            if let Some(pipeline) = self.wake_pipeline(tenant) {
+                pipeline.observe(issue);
+            }
         }
         if issue.is_closed() || tenants.is_empty() {
             self.followers.remove(&issue.key);
@@ -267,8 +273,14 @@ impl Parties {
     /// Lets the tenants of an open issue process it again.
     pub(super) fn pass_mark(&mut self, issue: &IssueKey) {
         for tenant in &self.followers.get(issue).cloned().unwrap_or_default() {
-            self.wake(tenant).and_then(|party| party.tenant.as_mut()).into_iter().for_each(|it| it.mark(issue));
+            if let Some(pipeline) = self.wake_pipeline(tenant) {
+                pipeline.mark(issue);
+            }
         }
+    }
+
+    pub(super) fn wake_pipeline(&mut self, tenant: &TenantId) -> Option<&mut TenantPipeline> {
+        self.wake(tenant)?.tenant.as_mut()
     }
 
     pub(super) fn follow(&mut self, issue: &IssueKey, tenant: &TenantId) {

@@ -11,12 +11,6 @@ use super::Integrations;
 use super::open_issues::OpenIssues;
 use super::parties::{Party, TenantId};
 
-impl Party {
-    pub(super) fn configured(&self) -> impl Iterator<Item = &Integration> {
-        self.states().map(|state| &state.integration)
-    }
-}
-
 impl Integrations {
     /// Keeps an event in which only the response of a tenant has changed, for the next run of that tenant.
     pub(in crate::engine) fn observe_response(&mut self, tenant: TenantId, issue: IssueEvent) {
@@ -25,13 +19,13 @@ impl Integrations {
 
     /// Passes the new events and the marked issues to the tenants that they concern.
     pub(super) fn inform_tenants(&mut self, ledger: &Ledger) {
-        self.pass_events();
+        let is_first_run = !std::mem::replace(&mut self.has_decided, true);
+        self.pass_events(is_first_run);
         self.pass_responses(ledger);
         self.pipeline.marked().for_each(|issue| self.all.pass_mark(issue));
     }
 
-    fn pass_events(&mut self) {
-        let is_first_run = !std::mem::replace(&mut self.has_decided, true);
+    fn pass_events(&mut self, is_first_run: bool) {
         for issue in self.pipeline.events() {
             // An issue can close at the start, before the tenants with its alert are known.
             let tenants = if is_first_run && issue.is_closed() {
@@ -47,7 +41,7 @@ impl Integrations {
     /// A later event of the ledger has the response too. The tenant has that event by now, and must not get an older one after it.
     fn pass_responses(&mut self, ledger: &Ledger) {
         for (id, issue) in std::mem::take(&mut self.responses).iter().filter(|(_, issue)| ledger.is_last(issue)) {
-            if let Some(tenant) = self.all.wake(id).and_then(|party| party.tenant.as_mut()) {
+            if let Some(tenant) = self.all.wake_pipeline(id) {
                 self.pipeline.observe_response(tenant, issue);
                 self.all.follow(&issue.key, id);
             }
@@ -78,7 +72,7 @@ impl Integrations {
     }
 
     /// Returns the integrations of an owner.
-    pub(in crate::engine) fn party(&self, owner: &Owner) -> Vec<&Integration> {
+    pub(in crate::engine) fn of_owner(&self, owner: &Owner) -> Vec<&Integration> {
         let party = match owner {
             Owner::Operator => Some(self.all.operator()),
             Owner::Tenant(id) => self.all.tenant(id),

@@ -2,6 +2,7 @@
 
 mod addresses;
 mod limits;
+mod open;
 mod record;
 mod refusals;
 mod reload;
@@ -12,14 +13,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_delivery::{Record, later};
-use tidegate_detect::{Condition, Finding, Ledger};
+use tidegate_detect::Ledger;
 use tidegate_event::internal::{SteadyTimes, set_steady_times, steady_times};
-use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
+use tidegate_event::{IssueEvent, IssueKey, Name, Origin, figure, text, time};
 use tidegate_store::{StateStore, StoreError};
 
 use self::addresses::Addresses;
 pub(crate) use self::limits::{Limit, Refusal, size};
 use self::limits::{MAX_ALERTS, MAX_BYTES, MAX_GROWN_BYTES, shorten};
+use self::open::{OpenAlert, Report, SKEW};
 use self::record::{ALERTS, AlertRecord};
 pub(super) use self::reload::Unsaved;
 use self::senders::{SenderId, Senders};
@@ -29,8 +31,6 @@ use crate::{Alert, AlertSettings, AlertStatus, RefusedPosts};
 
 /// How long an alert is recognised after its end. Prometheus repeats a resolved alert for 15 minutes.
 const REMEMBERED: TimeDelta = TimeDelta::hours(1);
-/// How far the clock of a sender may be ahead.
-const SKEW: TimeDelta = TimeDelta::seconds(5);
 /// The longest time without a call that is not a freeze of the process. The engine calls every second.
 const LONGEST_GAP: TimeDelta = TimeDelta::seconds(5);
 /// How long the requests that have waited during a freeze may take to arrive.
@@ -65,22 +65,6 @@ pub(super) struct Alerts {
     refused_posts: RefusedPosts,
 }
 
-struct OpenAlert {
-    /// With the latest annotations.
-    key: IssueKey,
-    record: AlertRecord,
-    /// Its time in `checks`.
-    check_at: DateTime<Utc>,
-    /// Whether the ledger has the texts of `key`. After a start, the settings may give it another severity.
-    is_rendered: bool,
-    /// The end with which one of several senders has resolved it, if no other has repeated it since.
-    resolved_by_one: Option<DateTime<Utc>>,
-    /// The time of its last saved report, until a sender repeats it after a restore.
-    unconfirmed_since: Option<DateTime<Utc>>,
-    /// When it would have expired if its sender had not been refused.
-    held_since: Option<DateTime<Utc>>,
-}
-
 /// The reason for a close.
 #[derive(Clone, Copy)]
 enum End {
@@ -95,21 +79,6 @@ enum End {
 struct Freeze {
     from: DateTime<Utc>,
     until: DateTime<Utc>,
-}
-
-/// A received alert, with the defaults for its times.
-#[derive(Clone, Copy)]
-struct Report<'a> {
-    key: &'a IssueKey,
-    sender: SenderId<'a>,
-    starts_at: DateTime<Utc>,
-    ends_at: DateTime<Utc>,
-    has_start: bool,
-    now: DateTime<Utc>,
-    /// The earliest end of an alert after an interruption that ends now.
-    timeout: DateTime<Utc>,
-    /// The start of the freeze in which it may have been sent.
-    delayed_from: Option<DateTime<Utc>>,
 }
 
 impl Alerts {
@@ -409,101 +378,6 @@ impl Alerts {
         effects.changes.push(record.save(&id));
         self.ends.insert((record.ends_at, id.clone()));
         self.ended.insert(id, record);
-    }
-}
-
-impl Report<'_> {
-    /// Returns whether its end may have passed only because the request has waited during a freeze.
-    fn may_be_delayed(&self) -> bool {
-        self.delayed_from.is_some_and(|from| from < self.ends_at)
-    }
-
-    fn expires_at(&self) -> DateTime<Utc> {
-        if self.may_be_delayed() { self.ends_at.max(self.timeout) } else { self.ends_at }
-    }
-}
-
-impl OpenAlert {
-    fn new(key: IssueKey, record: AlertRecord) -> Self {
-        Self {
-            key,
-            check_at: record.ends_at,
-            record,
-            is_rendered: false,
-            resolved_by_one: None,
-            unconfirmed_since: None,
-            held_since: None,
-        }
-    }
-
-    /// Returns whether the alert has started again since the state was saved. That may be a backup, which lacks the close.
-    fn has_started_again(&mut self, report: Report<'_>) -> bool {
-        self.unconfirmed_since.take_if(|since| report.starts_at <= *since);
-        self.unconfirmed_since.is_some_and(|since| self.record.senders.all_start_after(since, report.sender))
-    }
-
-    fn is_ended_by(&self, report: Report<'_>) -> bool {
-        let sender = self.record.senders.find(report.sender);
-        let is_earlier = report.ends_at < sender.map_or(self.record.ends_at, |sender| sender.expires_at);
-        report.ends_at <= report.now || (report.ends_at <= report.now + SKEW && is_earlier)
-    }
-
-    /// Returns whether a report with a past end may be a delayed repetition. Those never shorten an alert.
-    fn may_be_repeated_by(&self, report: Report<'_>) -> bool {
-        let sender = self.record.senders.find(report.sender);
-        report.may_be_delayed() && sender.is_none_or(|sender| sender.ends_at <= report.ends_at)
-    }
-
-    /// Records a repetition. Returns whether the record must be saved.
-    fn fire(&mut self, report: Report<'_>) -> bool {
-        let record = &mut self.record;
-        // Delayed requests arrive in any order, so all are compared with the end from before the freeze.
-        let before = record.senders.find(report.sender).filter(|_| report.may_be_delayed());
-        let ends_at = before.map_or(report.ends_at, |sender| sender.ends_at);
-        let has_new_sender = record.senders.fire(report.sender, ends_at, report.expires_at());
-        let has_lost_sender = record.senders.expire(report.now);
-        record.starts_at = record.starts_at.min(report.starts_at);
-        record.updated_at = report.now;
-        (self.resolved_by_one, self.held_since) = (None, None);
-        // A restart extends all alerts to the timeout, so the usual repetition needs no write.
-        has_new_sender || has_lost_sender || report.ends_at.max(record.ends_at) > report.timeout
-    }
-
-    /// Records the resolve of one sender. Returns whether the record must be saved.
-    fn resolve(&mut self, report: Report<'_>) -> bool {
-        let record = &mut self.record;
-        let is_new = record.senders.resolve(report.sender);
-        let has_lost_sender = record.senders.expire(report.now);
-        record.starts_at = record.starts_at.min(report.starts_at);
-        record.updated_at = report.now;
-        self.resolved_by_one = Some(report.ends_at).filter(|end| !record.senders.has_start_after(*end));
-        is_new || has_lost_sender
-    }
-
-    /// Passes the texts of `key` to the ledger, unless it has them.
-    fn render(
-        &mut self,
-        key: &IssueKey,
-        settings: &AlertSettings,
-        ledger: &mut Ledger,
-        now: DateTime<Utc>,
-        effects: &mut Effects,
-    ) {
-        // The ledger has no issue while the resource is retired.
-        if self.is_rendered && self.has_annotations(key.annotations()) && ledger.find(key).is_some() {
-            return;
-        }
-        self.key = key.clone();
-        self.is_rendered = true;
-        let finding = Finding { key: key.clone(), condition: Condition::Met(settings.details(key)), at: now };
-        effects.events.extend(ledger.apply_since(finding, self.record.starts_at));
-    }
-
-    /// Compares the annotations. Several senders take turns with their links, which is no change.
-    fn has_annotations(&self, annotations: &Labels) -> bool {
-        let has_one_sender = self.record.senders.firing().nth(1).is_none();
-        let counts = |(name, _): &(&Name, &Name)| has_one_sender || ***name != *Link::SOURCE;
-        self.key.annotations().iter().filter(counts).eq(annotations.iter().filter(counts))
     }
 }
 
