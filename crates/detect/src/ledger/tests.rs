@@ -1,10 +1,10 @@
 #![allow(clippy::float_cmp)] // the values are passed through unchanged
 
-use tidegate_event::{IssueState, Reading, Severity};
+use tidegate_event::{IssueState, Reading, Severity, Signal};
 
 use super::*;
 use crate::test_util::{at, cluster, node};
-use crate::{Condition, Finding, IssueDetails, NodeFatal};
+use crate::{ClusterRounds, Condition, Finding, IssueDetails, NodeFatal};
 
 fn key(name: &str) -> IssueKey {
     IssueKey::new("core-load", node(name))
@@ -407,6 +407,20 @@ fn retired_resource_replaces_its_retired_parts() {
     for (resource, retired) in [(&volume, true), (&node, true), (&elsewhere, false)] {
         assert_eq!(ledger.is_retired(resource), retired, "{resource}");
     }
+}
+
+#[test]
+fn after_a_restore_only_a_finding_repeats_an_issue() {
+    let open = ledger().apply(met("a", 85.0, 0));
+    let mut ledger = ledger();
+    ledger.restore(open);
+    ledger.repeat_open();
+    // The problem may have ended since the backup, and a repetition would open its incident again.
+    let views = Signal::Views(ClusterViews { resource: cluster(), at: at(10), expected: None, nodes: Vec::new() });
+    assert_eq!(ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round")), []);
+    assert!(ledger.has_repeats());
+    assert!(ledger.apply(met("a", 85.0, 20)).is_some());
+    assert_eq!((ledger.apply(met("a", 85.0, 30)), ledger.has_repeats()), (None, false));
 }
 
 #[test]

@@ -18,6 +18,8 @@ use crate::kurrentdb::lenders::can_lend;
 /// The reason to compose an open issue again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trigger {
+    /// The first finding after a restore. It is an update even without a change.
+    Repeat,
     /// Any change is an update at once.
     Urgent,
     /// A finding, or a change of its lenders or of its cluster's leader.
@@ -52,7 +54,7 @@ impl Ledger {
     pub(super) fn update(&mut self, key: &IssueKey, trigger: Trigger, at: DateTime<Utc>) -> Option<IssueEvent> {
         let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
-        (entry.pending, entry.must_repeat, entry.has_other_lenders) = (None, false, false);
+        (entry.pending, entry.has_other_lenders) = (None, false);
         match decision {
             Decision::Unchanged => None,
             Decision::Remark(remark) => self.emit_remark(key, remark, at),
@@ -67,10 +69,10 @@ impl Ledger {
 
     fn decide(&self, entry: &Entry, trigger: Trigger, at: DateTime<Utc>) -> Decision {
         let present = self.compose(&entry.subject, entry.last.episode, &entry.report);
-        if present.equals(&entry.last) && !entry.must_repeat {
+        if present.equals(&entry.last) && trigger != Trigger::Repeat {
             return Decision::Unchanged;
         }
-        if trigger == Trigger::Urgent || entry.must_repeat || entry.is_urgent(&present) {
+        if matches!(trigger, Trigger::Urgent | Trigger::Repeat) || entry.is_urgent(&present) {
             return Decision::Update(present);
         }
         match self.remark(entry, &present, trigger) {
