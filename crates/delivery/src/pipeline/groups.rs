@@ -57,13 +57,10 @@ impl Groups {
     }
 
     /// Adds a group from before a restart, with the members that it lists.
-    pub(super) fn resume(&mut self, mut group: Group) {
-        group.form = self.form;
-        let id = self.all.vacant_key();
-        self.of_member.extend(group.listings.keys().map(|member| (member.clone(), id)));
-        self.by_key.insert(group.key.clone(), id);
+    pub(super) fn resume(&mut self, group: Group) {
+        let id = self.insert(group);
+        self.of_member.extend(self.all[id].listings.keys().map(|member| (member.clone(), id)));
         self.marked.insert(id);
-        self.all.insert(group);
     }
 
     /// Returns whether a message has listed an issue.
@@ -174,11 +171,9 @@ impl Groups {
     }
 
     fn add(&mut self, identity: IssueKey, timing: Timing) -> usize {
-        let id = self.all.insert(Group::new(identity.clone(), timing));
-        (self.all[id].identity, self.all[id].form) = (Some(identity.clone()), self.form);
-        self.by_key.insert(identity.clone(), id);
-        self.by_identity.insert(identity, id);
-        id
+        let mut group = Group::new(identity.clone(), timing);
+        group.identity = Some(identity);
+        self.insert(group)
     }
 
     /// Takes an issue out of the group that lists it, if its present route leads to other recipients.
@@ -274,6 +269,15 @@ impl Groups {
         }
     }
 
+    fn insert(&mut self, mut group: Group) -> usize {
+        let id = self.all.vacant_key();
+        group.form = self.form;
+        self.by_key.insert(group.key.clone(), id);
+        self.by_identity.extend(group.identity.clone().map(|identity| (identity, id)));
+        self.all.insert(group)
+    }
+
+    /// Reverses [`insert`](Self::insert). Its members must have left.
     fn delete(&mut self, id: usize) -> Group {
         let group = self.all.remove(id);
         self.by_key.remove(&group.key);

@@ -46,10 +46,9 @@ impl Ledger {
         entry.last = entry.last.clone().with_given(owner, given).after_response(owner, at);
         keep_update_time(&mut entry.last, entry.emitted_at);
         entry.clock_steps.remove(owner);
-        if entry.is_waiting() {
-            self.waiting.insert(key.clone());
-        }
-        Some(Update { event: entry.last.clone(), owner: owner.clone() })
+        let event = entry.last.clone();
+        self.watch(key);
+        Some(Update { event, owner: owner.clone() })
     }
 
     /// Gives an owner its acknowledgement from the event `before` again, because a change could not be saved.

@@ -30,9 +30,6 @@ impl Ledger {
         let Finding { key, condition, at } = finding;
         let mut key = self.labels.apply(key);
         set_times(&mut key, times);
-        if is_open {
-            self.waiting.insert(key.clone());
-        }
         match condition {
             Condition::Met(details) => {
                 let key = self.with_polled_node(key, &details);

@@ -55,25 +55,34 @@ impl Ledger {
         let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
         (entry.pending, entry.has_other_lenders) = (None, false);
-        match decision {
+        let event = match decision {
             Decision::Unchanged => None,
             Decision::Remark(remark) => self.emit_remark(key, remark, at),
             Decision::Update(update) => self.emit_update(key, update, at),
             Decision::Delay { update, remark } => {
                 entry.pending = Some(update);
-                self.waiting.insert(key.clone());
                 remark.and_then(|remark| self.emit_remark(key, *remark, at))
             }
+        };
+        self.watch(key);
+        event
+    }
+
+    /// Lets the ticks read an issue, if it has work for later. Each change of an entry ends with this.
+    pub(super) fn watch(&mut self, key: &IssueKey) {
+        if self.open.get(key).is_some_and(Entry::is_waiting) {
+            self.waiting.insert(key.clone());
         }
     }
 
     fn decide(&self, entry: &Entry, trigger: Trigger, at: DateTime<Utc>) -> Decision {
         let present = self.compose(&entry.subject, entry.last.episode, &entry.report);
-        if present.equals(&entry.last) && trigger != Trigger::Repeat {
-            return Decision::Unchanged;
-        }
-        if matches!(trigger, Trigger::Urgent | Trigger::Repeat) || entry.is_urgent(&present) {
-            return Decision::Update(present);
+        match trigger {
+            Trigger::Repeat => return Decision::Update(present),
+            _ if present.equals(&entry.last) => return Decision::Unchanged,
+            Trigger::Urgent => return Decision::Update(present),
+            _ if entry.is_urgent(&present) => return Decision::Update(present),
+            Trigger::Ordinary | Trigger::Advice | Trigger::FirstRound => {}
         }
         match self.remark(entry, &present, trigger) {
             Some(remark) if needs_update(entry, &present, &remark, trigger) => Decision::Update(present),
@@ -132,7 +141,7 @@ impl Ledger {
         let borrowers = self.entries_in(changed.resource().cluster.clone()).filter(has_other_lenders);
         for key in borrowers.map(|entry| entry.last.key.clone()).collect::<Vec<_>>() {
             self.open.entry(key.clone()).and_modify(|entry| entry.has_other_lenders = true);
-            self.waiting.insert(key);
+            self.watch(&key);
         }
     }
 
@@ -164,9 +173,7 @@ impl Ledger {
         entry.last = event.clone();
         entry.has_recovered |= event.is_recovered();
         entry.emitted_at = emitted_at;
-        if entry.is_waiting() {
-            self.waiting.insert(event.key.clone());
-        }
+        self.watch(&event.key);
         event
     }
 }

@@ -34,6 +34,7 @@ use tidegate_delivery::{
 };
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::Essentials;
+use tidegate_event::internal::Owner;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Resource};
 use tidegate_store::{Change, Position};
 use tokio::runtime;
@@ -286,10 +287,29 @@ impl Integrations {
         self.pipeline.holds()
     }
 
+    /// Includes the open issues that concern an integration in the next run of its party.
+    fn mark_for(&mut self, name: &Name, ledger: &Ledger) {
+        match (self.all.tenant_of(name).cloned(), self.all.get(name)) {
+            (Some(id), _) => self.mark_for_tenant(&id, name, ledger),
+            (None, Some(state)) => self.pipeline.mark_for(&state.pipeline, &state.alerts, ledger),
+            (None, None) => {}
+        }
+    }
+
+    /// Returns the integrations of an owner.
+    pub(super) fn of_owner(&self, owner: &Owner) -> Vec<&Integration> {
+        let party = match owner {
+            Owner::Operator => Some(self.all.operator()),
+            Owner::Tenant(id) => self.all.tenant(id),
+        };
+        party.into_iter().flat_map(Party::configured).collect()
+    }
+
     /// Decides what each integration sends. Also returns when to do so again.
     pub(super) fn decide(&mut self, ledger: &Ledger, durable: u64, now: DateTime<Utc>) -> (Effects, Wake) {
         self.all.wake_due(now);
-        self.inform_tenants(ledger);
+        let is_first_run = !std::mem::replace(&mut self.has_decided, true);
+        self.inform_tenants(ledger, is_first_run);
         let (mut effects, mut wake) = (Effects::default(), None);
         for party in self.all.awake_mut() {
             let states = party.integrations.values_mut();

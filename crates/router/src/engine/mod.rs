@@ -179,15 +179,21 @@ impl Engine {
                 self.finish_task(finished);
             }
         }
+        self.end_inputs(&mut channels).await;
+        self.stop(grace).await
+    }
+
+    /// Stops the listeners and the sources, and processes the inputs that they have queued.
+    async fn end_inputs(&mut self, channels: &mut Channels) {
         tracing::debug!("the router is stopping");
         self.listeners.abort();
         self.sources.shut_down().await;
         channels.inbox.close();
         channels.requests.close();
+        let mut inputs = Vec::new();
         while channels.inbox.recv_many(&mut inputs, INPUTS).await > 0 {
             inputs.drain(..).for_each(|input| self.accept_input(input));
         }
-        self.stop(grace).await
     }
 
     /// Serves the sinks, the stores and the inbox between two requests. Otherwise a stream of requests would hold all alerts.
@@ -225,13 +231,7 @@ impl Engine {
         self.cover_listed_streams();
         // Before the write, so that its results are saved with the issues that have caused them.
         let next_run = sooner(self.advance_closings(), self.decide());
-        self.storage.write_state(|number, changes| {
-            self.integrations.take_changes(number, changes);
-            // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
-            changes.extend(self.sources.take_positions());
-        });
-        let readers = || self.integrations.log_readers().chain(self.additions.awaited_readers()).collect();
-        self.storage.write_lines(self.integrations.version(), readers);
+        self.start_writes();
         let now = self.clocks.steady.now();
         self.storage.complete_paced(now, |name| self.integrations.read_to(name, now));
         let next_call = self.send(now);
@@ -240,6 +240,17 @@ impl Engine {
             .map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
         [wake, self.storage.ready_at()].into_iter().flatten().fold(hour, Instant::min)
+    }
+
+    /// Starts the next save, and the next write to the bulk log.
+    fn start_writes(&mut self) {
+        self.storage.write_state(|number, changes| {
+            self.integrations.take_changes(number, changes);
+            // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
+            changes.extend(self.sources.take_positions());
+        });
+        let readers = || self.integrations.log_readers().chain(self.additions.awaited_readers()).collect();
+        self.storage.write_lines(self.integrations.version(), readers);
     }
 
     /// Runs the pipeline. Returns when to do so again.

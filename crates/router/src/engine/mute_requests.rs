@@ -1,7 +1,5 @@
 //! The requests that change mutes. A change is checked and saved first, and takes effect when it is durable.
 
-use tidegate_event::Name;
-
 use super::Engine;
 use super::storage::{MUTES_STAY, Requested};
 use crate::RouterError;
@@ -45,8 +43,7 @@ impl Engine {
     /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
     pub(super) fn check_mutes(&mut self) {
         let now = self.clocks.machine.now();
-        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
-        let checked = self.mutes.check(now, is_changing);
+        let checked = self.mutes.check(now, |id| self.storage.is_mute_changing(id));
         self.storage.add_later(checked.changes);
         self.storage.add_later(self.history.record_mute_ends(checked.ended, now));
         if let Some(active) = checked.active {

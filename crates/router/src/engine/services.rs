@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{TenantPipeline, listed_streams};
+use tidegate_event::IssueEvent;
 use tidegate_event::internal::{Given, Owner, stated};
-use tidegate_event::{IssueEvent, Name};
 
 use super::Engine;
 use super::responses::Target;
@@ -25,9 +25,8 @@ impl Engine {
         let now = self.clocks.machine.now();
         let listed = self.unacknowledged_streams(&streams, now);
 
-        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
         let party = |tenant: Option<&str>| self.integrations.of_owner(&TenantPipeline::owner(tenant));
-        let changes = self.mutes.add_listed_streams(&streams, party, is_changing);
+        let changes = self.mutes.add_listed_streams(&streams, party, |id| self.storage.is_mute_changing(id));
         if !changes.is_empty() {
             self.storage.add(changes);
             self.integrations.set_mutes(self.mutes.active().to_vec(), self.issues.ledger());

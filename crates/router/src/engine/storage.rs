@@ -373,6 +373,11 @@ impl Storage {
         self.requests.mute_changes()
     }
 
+    /// Returns whether a change of this mute waits for its save.
+    pub(super) fn is_mute_changing(&self, id: &Name) -> bool {
+        self.unsaved_mute_changes().any(|change| change.id() == id)
+    }
+
     /// Removes the oldest request if it is durable.
     pub(super) fn pop_saved_request(&mut self) -> Option<(Requested, Reply)> {
         self.requests.pop_saved(self.state.durable())

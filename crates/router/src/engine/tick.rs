@@ -1,7 +1,5 @@
 //! The periodic work of the engine: the checks of its components, and the saves that can wait.
 
-use tidegate_event::Name;
-
 use super::Engine;
 use super::storage::store_issue;
 use super::timers::NamedTimers;
@@ -12,8 +10,7 @@ impl Engine {
         let now = self.clocks.steady.now();
         let date = self.clocks.machine.now();
         // First, so that the pipeline has seen each close and rise while its mute or a tenant's acknowledgement was in effect.
-        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
-        let risen = self.mutes.follow_episodes(self.issues.ledger(), is_changing, date);
+        let risen = self.mutes.follow_episodes(self.issues.ledger(), |id| self.storage.is_mute_changing(id), date);
         self.storage.add_later(risen);
         // During a takeover, a tenant without an integration may still get one.
         if !self.is_takeover {

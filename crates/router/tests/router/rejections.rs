@@ -202,6 +202,24 @@ async fn a_rejected_close_does_not_delay_the_next_episode() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_dead_letter_of_an_overtaken_close_is_deleted_when_the_close_arrives() {
+    let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_keeps(Keeps::Alerts)));
+    let router = run(world.router().with_steady_issues(false).with_integration(integration("ops", &sink))).await;
+    sink.always(Response::RejectIf(|event| matches!(event, Event::Issue(issue) if issue.is_closed())));
+    for (node, level) in [("a", 0.9), ("a", 0.1), ("b", 0.9)] {
+        router.publish(world.level(node, level)).await;
+        wait(15).await;
+    }
+    assert_eq!(letters(&world), 1);
+    // The close and its plain text, and then the new episode.
+    sink.next([Response::Reject, Response::Reject]).always(Response::Accept);
+    router.publish(world.level("a", 0.9)).await;
+    wait(120).await;
+    assert_eq!(sink.accepted()[2..], ["level a open", "level a closed", "level a open"]);
+    assert_eq!(letters(&world), 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_quota_that_lets_one_event_pass_at_a_time_loses_none() {
     let (world, sink, router) = start().await;
     sink.always(Response::Reject);

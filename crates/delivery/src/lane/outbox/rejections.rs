@@ -4,6 +4,8 @@
 //! Other events do not wait for it. It becomes a dead letter when it is rejected again after others have passed.
 //!
 //! That verdict can be wrong, as when another event has taken the last of a quota. So a page is still retried afterwards.
+//!
+//! The heartbeat does not depend on these counts. For it, [one later alert](super::proof) is enough.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +25,7 @@ pub(super) struct Rejections {
     attempts: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
     waiting: BTreeSet<usize>,
-    /// The pages and the closes of incidents that are dead letters, and are still retried.
+    /// The pages and the closes of incidents that are dead letters, and are still retried. Each is of the oldest episode of its entry.
     letters: BTreeMap<usize, RetriedLetter>,
 }
 
@@ -82,8 +84,7 @@ impl Rejections {
 
     /// Retries an event although it is the dead letter `letter`. Returns its wait.
     pub(super) fn retry_letter(&mut self, entry: usize, letter: DeliveryId) -> Duration {
-        self.waiting.remove(&entry);
-        self.attempts.remove(&entry);
+        self.reset(entry);
         let retried = self.letters.entry(entry).or_insert(RetriedLetter { letter, waits: 0 });
         retried.waits = retried.waits.saturating_add(1);
         LONGEST_WAIT.saturating_mul(retried.waits).min(LONGEST_PAGE_WAIT)
@@ -118,10 +119,15 @@ impl Rejections {
         self.letters.extend(before.letters.remove(&former).map(|retried| (entry, retried)));
     }
 
+    /// Starts the count of an entry again, and keeps its dead letter. Returns whether it had a count.
+    pub(super) fn reset(&mut self, entry: usize) -> bool {
+        self.waiting.remove(&entry);
+        self.attempts.remove(&entry).is_some()
+    }
+
     /// Returns whether the entry had a rejection.
     pub(super) fn remove(&mut self, entry: usize) -> bool {
-        self.waiting.remove(&entry);
         let had_letter = self.letters.remove(&entry).is_some();
-        self.attempts.remove(&entry).is_some() || had_letter
+        self.reset(entry) || had_letter
     }
 }

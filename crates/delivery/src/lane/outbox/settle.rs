@@ -79,25 +79,25 @@ impl Outbox {
         changes
     }
 
-    /// Returns the change of its dead letter, if there is one.
+    /// Returns the changes of the dead letters.
     fn settle_delivery(
         &mut self,
         ended: Ended,
         outcome: Outcome,
         accepted_before: u64,
         gate: &mut Gate,
-    ) -> Option<Change> {
+    ) -> Vec<Change> {
         match outcome {
             Outcome::Accepted(receipt) if self.entries[ended.id].overtaken() > 0 => {
                 self.record_overtaking(ended, receipt);
             }
             Outcome::Accepted(receipt) if ended.is_response() => self.record_response(ended, receipt),
-            Outcome::Accepted(receipt) => return self.record_acceptance(&ended, receipt),
+            Outcome::Accepted(receipt) => return Vec::from_iter(self.record_acceptance(&ended, receipt)),
             Outcome::Rejected(reason) => return self.record_rejection(ended, reason, accepted_before, gate),
             Outcome::Failed(error) => self.record_failure(ended, &error, gate),
             Outcome::Untouched => self.postpone(ended, gate),
         }
-        None
+        Vec::new()
     }
 
     /// Records the outcome of the close for the former recipients. The new ones must not wait for an alert that cannot be closed.
@@ -171,7 +171,7 @@ impl Outbox {
     /// Records that an episode has overtaken a close. Its event stays, to follow that close.
     fn record_overtaking(&mut self, ended: Ended, receipt: Option<Receipt>) {
         let has_own_message = self.profile.keeps() == Keeps::Messages && !self.profile.has_separate_updates();
-        self.finish(&ended);
+        self.reset_attempts(ended.id);
         let entry = &mut self.entries[ended.id];
         let delivered = &mut entry.episode_or_new(ended.waiting.stamp().episode).delivered;
         delivered.is_seen = true;
@@ -214,16 +214,20 @@ impl Outbox {
         self.entries[ended.id].retry_at(ended.waiting, later(ended.at, gate.wait(1)));
     }
 
-    /// Ends the attempts for an event that was accepted or rejected. A close ends its episode too.
+    /// Lets the next attempt of an entry start at once, and count as its first.
+    fn reset_attempts(&mut self, id: usize) {
+        self.rejections.reset(id);
+        (self.entries[id].failures, self.entries[id].not_before) = (0, None);
+    }
+
+    /// Ends the attempts for an event that was accepted or given up, also as a dead letter. A close ends its episode too.
     pub(super) fn finish(&mut self, ended: &Ended) {
-        let entry = &mut self.entries[ended.id];
+        self.reset_attempts(ended.id);
         self.rejections.remove(ended.id);
-        entry.failures = 0;
-        entry.not_before = None;
         let stamp = ended.waiting.stamp();
         if stamp.closes {
             // After a crash, a repeated close would close the alert of the next episode.
-            entry.saved_with = None;
+            self.entries[ended.id].saved_with = None;
             self.remove_episode(ended.id, stamp.episode);
         }
     }

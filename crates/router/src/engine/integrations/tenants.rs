@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tidegate_delivery::Integration;
 use tidegate_detect::Ledger;
-use tidegate_event::internal::Owner;
 use tidegate_event::{IssueEvent, IssueKey, Name};
 
 use super::Integrations;
@@ -18,8 +16,7 @@ impl Integrations {
     }
 
     /// Passes the new events and the marked issues to the tenants that they concern.
-    pub(super) fn inform_tenants(&mut self, ledger: &Ledger) {
-        let is_first_run = !std::mem::replace(&mut self.has_decided, true);
+    pub(super) fn inform_tenants(&mut self, ledger: &Ledger, is_first_run: bool) {
         self.pass_events(is_first_run);
         self.pass_responses(ledger);
         self.pipeline.marked().for_each(|issue| self.all.pass_mark(issue));
@@ -48,17 +45,8 @@ impl Integrations {
         }
     }
 
-    /// Includes the open issues that concern an integration in the next run of its party.
-    pub(super) fn mark_for(&mut self, name: &Name, ledger: &Ledger) {
-        match (self.all.tenant_of(name).cloned(), self.all.get(name)) {
-            (Some(id), _) => self.mark_for_tenant(&id, name, ledger),
-            (None, Some(state)) => self.pipeline.mark_for(&state.pipeline, &state.alerts, ledger),
-            (None, None) => {}
-        }
-    }
-
     /// Reads only the issues of its clusters, and those that it has already, because there can be thousands of tenants.
-    fn mark_for_tenant(&mut self, id: &TenantId, name: &Name, ledger: &Ledger) {
+    pub(super) fn mark_for_tenant(&mut self, id: &TenantId, name: &Name, ledger: &Ledger) {
         let Some(Party { integrations, tenant: Some(tenant), .. }) = self.all.wake(id) else { return };
         let Some(state) = integrations.get(name) else { return };
         let in_scope =
@@ -69,15 +57,6 @@ impl Integrations {
         for issue in self.pipeline.mark_for_tenant(tenant, &state.pipeline, &state.alerts, open.into_iter()) {
             self.all.follow(issue, id);
         }
-    }
-
-    /// Returns the integrations of an owner.
-    pub(in crate::engine) fn of_owner(&self, owner: &Owner) -> Vec<&Integration> {
-        let party = match owner {
-            Owner::Operator => Some(self.all.operator()),
-            Owner::Tenant(id) => self.all.tenant(id),
-        };
-        party.into_iter().flat_map(Party::configured).collect()
     }
 
     /// Deletes the escalations of the tenants that have no integration any more.
