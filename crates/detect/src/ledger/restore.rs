@@ -22,6 +22,8 @@ impl Ledger {
     }
 
     /// Lets the next finding of each own issue be an event. After a restore, its destinations may have closed it.
+    ///
+    /// The first gossip round of its cluster counts too, because a logged crash gets no finding while its node is down.
     pub fn repeat_open(&mut self) {
         self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
     }

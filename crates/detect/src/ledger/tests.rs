@@ -410,17 +410,14 @@ fn retired_resource_replaces_its_retired_parts() {
 }
 
 #[test]
-fn after_a_restore_only_a_finding_repeats_an_issue() {
+fn after_a_restore_the_first_gossip_round_repeats_an_issue_once() {
     let open = ledger().apply(met("a", 85.0, 0));
     let mut ledger = ledger();
     ledger.restore(open);
     ledger.repeat_open();
-    // The problem may have ended since the backup, and a repetition would open its incident again.
     let views = Signal::Views(ClusterViews { resource: cluster(), at: at(10), expected: None, nodes: Vec::new() });
-    assert_eq!(ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round")), []);
-    assert!(ledger.has_repeats());
-    assert!(ledger.apply(met("a", 85.0, 20)).is_some());
-    assert_eq!((ledger.apply(met("a", 85.0, 30)), ledger.has_repeats()), (None, false));
+    assert_eq!(ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round")).len(), 1);
+    assert_eq!((ledger.apply(met("a", 85.0, 20)), ledger.has_repeats()), (None, false));
 }
 
 #[test]

@@ -18,8 +18,6 @@ use crate::kurrentdb::lenders::can_lend;
 /// The reason to compose an open issue again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trigger {
-    /// The first finding after a restore. It is an update even without a change.
-    Repeat,
     /// Any change is an update at once.
     Urgent,
     /// A finding, or a change of its lenders or of its cluster's leader.
@@ -54,7 +52,7 @@ impl Ledger {
     pub(super) fn update(&mut self, key: &IssueKey, trigger: Trigger, at: DateTime<Utc>) -> Option<IssueEvent> {
         let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
-        (entry.pending, entry.has_other_lenders) = (None, false);
+        (entry.pending, entry.must_repeat, entry.has_other_lenders) = (None, false, false);
         let event = match decision {
             Decision::Unchanged => None,
             Decision::Remark(remark) => self.emit_remark(key, remark, at),
@@ -78,7 +76,7 @@ impl Ledger {
     fn decide(&self, entry: &Entry, trigger: Trigger, at: DateTime<Utc>) -> Decision {
         let present = self.compose(&entry.subject, entry.last.episode, &entry.report);
         match trigger {
-            Trigger::Repeat => return Decision::Update(present),
+            _ if entry.must_repeat => return Decision::Update(present),
             _ if present.equals(&entry.last) => return Decision::Unchanged,
             Trigger::Urgent => return Decision::Update(present),
             _ if entry.is_urgent(&present) => return Decision::Update(present),
