@@ -50,6 +50,11 @@ impl Circumstances {
         }
     }
 
+    /// Returns whether a pager must get the change at once. The end of a borrowed remedy can wait, because it needs no action.
+    pub fn has_news_since(self, former: Self) -> bool {
+        Self { lenders: self.lenders.max(former.lenders), ..self } != former
+    }
+
     /// Returns these circumstances without their remarks. A *remark* only informs people, and needs no action.
     pub fn without_remarks(self) -> Self {
         self.with_remarks_of(Self::default())

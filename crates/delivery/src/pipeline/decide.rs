@@ -146,7 +146,10 @@ pub(super) fn decide(
             Some(received),
             Situation::Open { news: None, has_changed, acknowledgement, is_recovered, circumstances, .. },
         ) => {
-            let is_true = is_recovered == received.is_recovered && circumstances == received.circumstances;
+            let former = received.circumstances;
+            let has_news =
+                if limits.keeps_alerts { circumstances.has_news_since(former) } else { circumstances != former };
+            let is_true = is_recovered == received.is_recovered && !has_news;
             let interval = if is_true { limits.update_interval } else { Duration::ZERO };
             let edit = (has_changed && limits.can_edit).then(|| after(received.at, interval, now));
             let is_urgent = acknowledgement != received.acknowledgement || received.mute.is_some();

@@ -9,7 +9,7 @@ use tidegate_event::{IssueEvent, Notice};
 
 use super::{Promise, differences};
 use crate::simulation::clock::Round;
-use crate::simulation::net::journal::{Entry, calls, name};
+use crate::simulation::net::journal::{Entry, Fact, calls, name};
 use crate::simulation::net::play::play;
 use crate::simulation::net::random::Topic::{Clicks, Nodes, Restarts};
 use crate::simulation::net::schedule::NodeChange::{Crash, Start, Stop, Truncate};
@@ -41,6 +41,18 @@ fn remarks_change_nothing_in_rare_situations() {
             assert_eq!(violation(&Schedule::new(&[Destination::new(kind)], steps)), None, "{situation}");
         }
     }
+}
+
+#[test]
+fn a_member_that_leaves_with_a_borrowed_remedy_is_no_urgent_edit() {
+    let pager = Destination { has_groups: true, ..Destination::new(ServiceKind::Pager) };
+    let truncate = Node(0, Truncate { is_committed: false });
+    let steps = [truncate, Node(0, Crash), Node(1, Crash), Wait(4), Node(0, Start), Wait(48)];
+    let entries = play(&Schedule::new(&[pager], &steps));
+    assert!(entries.iter().any(|entry| matches!(&entry.fact, Fact::Closed(name) if name.contains("node-fatal"))));
+    let of_crashes = calls(&entries, 0).filter(|(_, call)| name(call.issue()).contains("node-fatal"));
+    let rounds: Vec<Round> = of_crashes.map(|(round, _)| round).collect();
+    assert!(!rounds.is_empty() && rounds.iter().all(|round| *round <= 4), "{rounds:?}");
 }
 
 fn schedule(random: &mut Random) -> Schedule {
