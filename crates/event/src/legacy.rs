@@ -40,9 +40,15 @@ pub(crate) fn convert_remarks(issue: &mut IssueEvent, before: Option<Box<BeforeR
     text.summary.truncate(summary.len());
     let memo = issue.facts.memo_mut();
     memo.pager = Some(Arc::new(text));
-    // The detector had written the rest of the remark into its details.
     memo.remark =
         circumstances.comeback.map(|comeback| Arc::new(Remark { comeback, sentence: String::new(), remedy: None }));
+}
+
+impl Remark {
+    /// Returns whether it is converted. The detector has then written its sentence and its remedy into the details.
+    pub fn is_in_details(&self) -> bool {
+        self.sentence.is_empty()
+    }
 }
 
 impl Memo {

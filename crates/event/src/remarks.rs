@@ -17,7 +17,7 @@ use crate::{IssueEvent, Name};
 pub struct Remark {
     /// The state of the node.
     pub comeback: Comeback,
-    /// The sentence after the cause, with a leading space; empty if there is none.
+    /// The sentence after the cause, with a leading space; empty if it is [in the details](Self::is_in_details).
     pub sentence: String,
     /// The work that is left; `None` if the remedy stays.
     pub remedy: Option<Name>,

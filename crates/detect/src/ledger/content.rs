@@ -20,7 +20,7 @@ pub(super) struct Content {
     pub(super) composed: Composed,
     /// `None` without remarks.
     pub(super) pager: Option<Arc<PagerText>>,
-    remark: Option<Arc<Remark>>,
+    pub(super) remark: Option<Arc<Remark>>,
     reported: Reported,
 }
 

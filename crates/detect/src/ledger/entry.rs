@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{
-    Circumstances, Owner, ProblemTimes, has_same_counts, has_same_wording, map_times, stated,
+    Circumstances, Owner, ProblemTimes, Remark, has_same_counts, has_same_wording, map_times, stated,
 };
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
@@ -151,6 +151,9 @@ impl Entry {
         let has_new_lender = composed.circumstances.lenders > sent.circumstances.lenders
             && content.remedy != self.last.remedy
             && composed.notes != sent.notes;
+        // The event of a remark would keep the remedy for a node that is back.
+        let ends_saved_comeback =
+            content.remark.is_none() && self.last.facts.memo().remark.as_deref().is_some_and(Remark::is_in_details);
         let news = |all: Circumstances| Circumstances { lenders: 0, ..all.without_remarks() };
         content.severity != self.last.severity
             || content.stale != self.last.stale
@@ -159,6 +162,7 @@ impl Entry {
             || new.catching_up != last.catching_up
             || !new.has_same_routing(last)
             || has_new_lender
+            || ends_saved_comeback
             || news(composed.circumstances) != news(sent.circumstances)
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
     }

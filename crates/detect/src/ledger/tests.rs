@@ -421,6 +421,22 @@ fn after_a_restore_the_first_gossip_round_repeats_an_issue_once() {
 }
 
 #[test]
+fn relapse_replaces_the_remedy_of_a_comeback_that_0_1_7_has_saved() {
+    let finding = |remedy: &str, seconds| {
+        let details = IssueDetails::new(Severity::Critical, "Fatal error").with_remedy(remedy);
+        Finding::new(IssueKey::new(NodeFatal::KIND, node("a")), Condition::Met(details), at(seconds))
+    };
+    let mut saved = serde_json::json!(ledger().apply(finding("Enable the restart again.", 0)));
+    saved["key"]["circumstances"] = serde_json::json!({ "comeback": "is_back" });
+    saved["key"]["before_remark"] =
+        serde_json::json!({ "sequence": 1, "summary": "Fatal error", "cause": "", "remedy": "Copy the data." });
+    let mut ledger = ledger();
+    ledger.restore(serde_json::from_value::<IssueEvent>(saved));
+    let relapse = ledger.apply(finding("Copy the data.", 60)).expect("an event");
+    assert_eq!((&*relapse.remedy, &*relapse.for_pager().remedy), ("Copy the data.", "Copy the data."));
+}
+
+#[test]
 fn retiring_a_cluster_removes_its_state() {
     let mut ledger = ledger();
     ledger.composer.clusters.entry(cluster().cluster).or_default();
