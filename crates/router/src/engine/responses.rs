@@ -15,7 +15,8 @@ use super::storage::{ACKNOWLEDGEMENT_STAYS, Requested};
 use crate::{RouterError, RouterErrorKind};
 
 const OF_OPERATOR: &str = "this acknowledgement applies to everyone, so only the operator can take it back";
-const OF_MEMBER: &str = "the group shows the acknowledgement of a single alert; take it back on that alert";
+const OF_MEMBER: &str =
+    "the group shows the acknowledgement of a single alert or a selection; take it back on those alerts";
 
 /// The acknowledgement of one owner for one issue, before a request changes it.
 pub(crate) struct Target {

@@ -3,7 +3,7 @@
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tidegate::event::{Acknowledgement, EpisodeId, IssueEvent};
-use tidegate::router::{Handle, is_group};
+use tidegate::router::{Handle, RouterErrorKind, is_group};
 
 use crate::failure::chain;
 use crate::program::PROGRAM;
@@ -58,10 +58,13 @@ async fn apply_to_group(handle: &Handle, group: &IssueEvent, request: &Request) 
     let members = handle.members(group.episode).await.map_err(|error| chain(&error))?;
     // With `--all`, the members are a selection.
     if request.undo && !request.all {
-        return handle
-            .unacknowledge(group.episode, &*request.acknowledgement.author)
-            .await
-            .map_err(|error| chain(&error));
+        let result = handle.unacknowledge(group.episode, &*request.acknowledgement.author).await;
+        return result.map_err(|error| match error.kind() {
+            RouterErrorKind::InvalidAcknowledgement => {
+                format!("{}\nTo take back the acknowledgements of all its alerts, add `--all`.", chain(&error))
+            }
+            _ => chain(&error),
+        });
     }
     apply_all(handle, &members, Some(group.episode), request).await
 }
