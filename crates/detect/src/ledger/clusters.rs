@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use tidegate_event::internal::{Kind, is_name_of, stated, with_node_address};
-use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Resource};
+use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Reading, Resource};
 
 use super::updates::Trigger;
 use super::{Entry, Ledger};
@@ -38,7 +38,12 @@ impl Ledger {
             Some(_) if has_new_advice => Trigger::Advice,
             Some(_) => Trigger::Ordinary,
         };
-        keys.iter().filter_map(|key| self.update(key, trigger, at)).collect()
+        let update = |key| {
+            // A logged crash gets no finding while its node is down, so the round stands in for one.
+            let is_logged = is_from_log(&self.find(key)?.evidence);
+            if is_logged { self.update_or_repeat(key, trigger, at) } else { self.update(key, trigger, at) }
+        };
+        keys.iter().filter_map(update).collect()
     }
 
     /// Returns the last event of each open issue with the same cluster as `resource`, sorted by key.
@@ -120,7 +125,7 @@ impl Ledger {
 
     /// Adds the polled node to an issue from a log, so that the node's mutes cover it.
     pub(super) fn with_polled_node(&self, key: IssueKey, details: &IssueDetails) -> IssueKey {
-        if key.origin() != Origin::Own || details.evidence.iter().all(|reading| *reading.name != *LINES) {
+        if key.origin() != Origin::Own || !is_from_log(&details.evidence) {
             return key;
         }
         let earlier = || stated(&self.find(&key)?.key).node_address.as_ref();
@@ -134,4 +139,8 @@ impl Ledger {
         let fits = |node: &NodeState| node.names().any(|address| is_name_of(name, address));
         (state.resolve(name).is_none() && state.nodes.iter().any(fits)).then_some(name)
     }
+}
+
+fn is_from_log(evidence: &[Reading]) -> bool {
+    evidence.iter().any(|reading| *reading.name == *LINES)
 }

@@ -39,7 +39,7 @@ pub(super) struct Entry {
     pub(super) gone: Option<Gone>,
     /// Whether an event has shown a recovery. Later ones wait up to 30 s, because the value may be near its limit.
     pub(super) has_recovered: bool,
-    /// Whether the next finding or the first gossip round is an event even if nothing has changed.
+    /// Whether its next measurement is an event even if nothing has changed.
     pub(super) must_repeat: bool,
     /// Whether it has gained or lost a lender since its last event.
     pub(super) has_other_lenders: bool,

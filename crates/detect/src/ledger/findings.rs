@@ -57,7 +57,7 @@ impl Ledger {
         let report = &mut self.open.get_mut(key).filter(|entry| entry.gone.is_none())?.report;
         report.stated.times = stated(key).times;
         report.enter(if stated(key).within_limit { Phase::Recovered(why) } else { Phase::Stale(why) });
-        self.update(key, Trigger::Ordinary, at)
+        self.update_or_repeat(key, Trigger::Ordinary, at)
     }
 
     /// Closes an open issue whose problem has ended. An unstable one stays open for a while.
@@ -74,7 +74,7 @@ impl Ledger {
         if entry.is_unstable && !is_replaced {
             entry.gone = Some(Gone { since: at, cause: cause.clone() });
             entry.report.enter(Phase::Gone(cause));
-            return self.update(key, Trigger::Urgent, at);
+            return self.update_or_repeat(key, Trigger::Urgent, at);
         }
         if !is_replaced {
             self.closed_at.insert(key.clone(), at);
@@ -116,7 +116,7 @@ impl Ledger {
             entry.report.keep_sent_remedies(before);
         }
         entry.subject = key.clone();
-        self.update(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at)
+        self.update_or_repeat(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at)
     }
 
     /// Returns whether `symptom` is explained by another open issue.

@@ -23,7 +23,7 @@ impl Ledger {
 
     /// Lets the next finding of each own issue be an event. After a restore, its destinations may have closed it.
     ///
-    /// The first gossip round of its cluster counts too, because a logged crash gets no finding while its node is down.
+    /// For an issue from a log, the first gossip round of its cluster counts as a finding.
     pub fn repeat_open(&mut self) {
         self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
     }

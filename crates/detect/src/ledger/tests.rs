@@ -410,14 +410,19 @@ fn retired_resource_replaces_its_retired_parts() {
 }
 
 #[test]
-fn after_a_restore_the_first_gossip_round_repeats_an_issue_once() {
-    let open = ledger().apply(met("a", 85.0, 0));
-    let mut ledger = ledger();
-    ledger.restore(open);
+fn after_a_restore_the_first_gossip_round_repeats_only_logged_issues() {
+    let mut crash = IssueDetails::new(Severity::Critical, "Fatal error");
+    crash.evidence.push(Reading::new(crate::kurrentdb::log::LINES, 1.0, "1"));
+    let crash = Finding::new(IssueKey::new(NodeFatal::KIND, node("a")), Condition::Met(crash), at(0));
+    let (mut before, mut ledger) = (ledger(), ledger());
+    ledger.restore([met("a", 85.0, 0), crash].into_iter().filter_map(|finding| before.apply(finding)));
     ledger.repeat_open();
-    let views = Signal::Views(ClusterViews { resource: cluster(), at: at(10), expected: None, nodes: Vec::new() });
-    assert_eq!(ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round")).len(), 1);
-    assert_eq!((ledger.apply(met("a", 85.0, 20)), ledger.has_repeats()), (None, false));
+    let views = Signal::Views(ClusterViews { resource: cluster(), at: at(0), expected: None, nodes: Vec::new() });
+    let repeated = ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round"));
+    // The other problem may have ended since the backup, and a repetition would open its incident again.
+    assert_eq!(repeated.iter().map(|issue| &**issue.key.kind()).collect::<Vec<_>>(), [NodeFatal::KIND]);
+    assert!(ledger.has_repeats() && ledger.apply(met("a", 85.0, 20)).is_some());
+    assert_eq!((ledger.apply(met("a", 85.0, 30)), ledger.has_repeats()), (None, false));
 }
 
 #[test]

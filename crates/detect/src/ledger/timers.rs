@@ -42,7 +42,7 @@ impl Ledger {
         for (key, lower) in falls {
             if let Some(entry) = self.open.get_mut(&key).filter(|entry| lower.severity < entry.last.severity) {
                 entry.lower = Some(lower);
-                self.waiting.insert(key);
+                self.watch(&key);
             }
         }
         for (key, at) in recoveries {

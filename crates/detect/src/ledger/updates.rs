@@ -18,6 +18,8 @@ use crate::kurrentdb::lenders::can_lend;
 /// The reason to compose an open issue again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trigger {
+    /// The first sign of the issue after a restore. It is an update even without a change.
+    Repeat,
     /// Any change is an update at once.
     Urgent,
     /// A finding, or a change of its lenders or of its cluster's leader.
@@ -52,7 +54,7 @@ impl Ledger {
     pub(super) fn update(&mut self, key: &IssueKey, trigger: Trigger, at: DateTime<Utc>) -> Option<IssueEvent> {
         let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
-        (entry.pending, entry.must_repeat, entry.has_other_lenders) = (None, false, false);
+        (entry.pending, entry.has_other_lenders) = (None, false);
         let event = match decision {
             Decision::Unchanged => None,
             Decision::Remark(remark) => self.emit_remark(key, remark, at),
@@ -66,6 +68,17 @@ impl Ledger {
         event
     }
 
+    /// Like [`update`](Self::update), after a measurement of the issue itself.
+    pub(super) fn update_or_repeat(
+        &mut self,
+        key: &IssueKey,
+        trigger: Trigger,
+        at: DateTime<Utc>,
+    ) -> Option<IssueEvent> {
+        let must_repeat = std::mem::take(&mut self.open.get_mut(key)?.must_repeat);
+        self.update(key, if must_repeat { Trigger::Repeat } else { trigger }, at)
+    }
+
     /// Lets the ticks read an issue, if it has work for later. Each change of an entry ends with this.
     pub(super) fn watch(&mut self, key: &IssueKey) {
         if self.open.get(key).is_some_and(Entry::is_waiting) {
@@ -76,7 +89,7 @@ impl Ledger {
     fn decide(&self, entry: &Entry, trigger: Trigger, at: DateTime<Utc>) -> Decision {
         let present = self.compose(&entry.subject, entry.last.episode, &entry.report);
         match trigger {
-            _ if entry.must_repeat => return Decision::Update(present),
+            Trigger::Repeat => return Decision::Update(present),
             _ if present.equals(&entry.last) => return Decision::Unchanged,
             Trigger::Urgent => return Decision::Update(present),
             _ if entry.is_urgent(&present) => return Decision::Update(present),

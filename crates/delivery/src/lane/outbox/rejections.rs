@@ -25,7 +25,7 @@ pub(super) struct Rejections {
     attempts: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
     waiting: BTreeSet<usize>,
-    /// The pages and the closes of incidents that are dead letters, and are still retried. Each is of the oldest episode of its entry.
+    /// The pages and the closes of incidents that are dead letters, and are still retried.
     letters: BTreeMap<usize, RetriedLetter>,
 }
 
