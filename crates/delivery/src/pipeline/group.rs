@@ -7,6 +7,7 @@
 
 mod handover;
 mod news;
+mod sending;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,12 +17,13 @@ use tidegate_base::Random;
 use tidegate_event::internal::{Addressee, Onset, ProblemTimes, map_times, set_times, set_within_limit};
 use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, time};
 
-use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};
+use self::sending::GroupThread;
+use super::decide::{Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};
 use super::ends::Ends;
 use super::group_text::Form;
 use super::listings::Listings;
 use super::members::{Members, Response};
-use super::thread::{Placement, Sending, Thread, advance};
+use super::thread::{Placement, advance};
 use super::{Due, Effects, as_issue, closes, group_text};
 use crate::Timing;
 use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose, Received};
@@ -436,75 +438,5 @@ impl Group {
         effects.changes.extend(self.last.take().and_then(|last| self.ends.deletion(last.episode)));
         self.ends = Ends::default();
         event
-    }
-}
-
-/// A group with the random source and the effects that its events need.
-struct GroupThread<'a> {
-    group: &'a mut Group,
-    random: &'a mut Random,
-    effects: &'a mut Effects,
-}
-
-impl Thread for GroupThread<'_> {
-    fn last(&self) -> Option<&IssueEvent> {
-        self.group.last.as_ref()
-    }
-
-    fn timing(&self) -> Timing {
-        self.group.timing
-    }
-
-    fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
-        self.group.situation(outbox, now)
-    }
-
-    fn send(&mut self, decision: Decision, outbox: &mut Outbox, now: DateTime<Utc>) -> Sending {
-        let Self { group, random, effects } = self;
-        group.due = None;
-        if decision.purpose == Purpose::Close {
-            group.close(outbox, random, now, effects);
-            return Sending::Planned;
-        }
-        if decision.purpose == Purpose::ShowResponse {
-            group.show_response(outbox, now, effects);
-            return Sending::Planned;
-        }
-        let has_news = group.has_unlisted_news();
-        let is_delivered = group.is_delivered(outbox);
-        let follows_rejection = group.is_rejected(outbox) && !group.is_pending(outbox);
-        let accepted = group.progress(outbox).map_or(0, Progress::accepted_sequence);
-        // The announcement needs another delivery ID than the edit that has listed its members.
-        let announces_listed = decision.purpose.notifies() && is_delivered && group.announced(outbox).is_some();
-        if decision.purpose == Purpose::Edit && has_news {
-            group.postpone_announcement(outbox);
-        }
-        let is_new = group.write_event(random, accepted, has_news || announces_listed, now, effects);
-        if has_news && let Some(last) = &group.last {
-            outbox.retry_soon(last, now);
-        }
-        if decision.purpose == Purpose::Edit && !is_new && is_delivered {
-            // The changes have cancelled each other out, but a reminder may follow.
-            return Sending::DecideAgain;
-        }
-        group.queue(decision.purpose, outbox, now);
-        // The destination lacks the news of the rejected event, so this one must notify people of them.
-        if follows_rejection { Sending::DecideAgain } else { Sending::Planned }
-    }
-
-    /// Holds an event that waits for a retry. The group creates its next event only when that is due.
-    fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
-        let due = if self.group.last.is_some() { Due::Next } else { Due::First };
-        self.group.due = next.map(|next| due(next.at));
-        // A replay is due as soon as a member fires.
-        if self.group.progress(outbox).is_some_and(Progress::is_replay) && self.group.members.firing_count() > 0 {
-            let purpose = next.map_or(Purpose::Edit, |next| next.purpose);
-            self.send(Decision { purpose, at: now }, outbox, now);
-            return;
-        }
-        outbox.set_held(&self.group.key, self.group.is_pending(outbox), now);
-        if let Some(last) = &self.group.last {
-            outbox.plan(last, None, now);
-        }
     }
 }

@@ -21,7 +21,7 @@ const LONGEST_PAGE_WAIT: Duration = Duration::from_mins(15);
 /// The entries whose last attempt was rejected, by their index in the outbox.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rejections {
-    /// Those that are no dead letters.
+    /// The rejections of each entry since it last became a dead letter.
     attempts: BTreeMap<usize, Rejection>,
     /// Those whose plain text was rejected too.
     waiting: BTreeSet<usize>,
