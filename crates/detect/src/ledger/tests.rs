@@ -6,6 +6,10 @@ use super::*;
 use crate::test_util::{at, cluster, node};
 use crate::{ClusterRounds, Condition, Finding, IssueDetails, NodeFatal};
 
+mod restore;
+mod retired;
+mod updates;
+
 fn key(name: &str) -> IssueKey {
     IssueKey::new("core-load", node(name))
 }
@@ -63,57 +67,7 @@ fn opens_updates_and_closes_an_episode() {
     assert_ne!(again.episode, opened.episode);
 }
 
-#[test]
-fn delays_updates_and_sends_the_latest() {
-    let mut ledger = ledger().with_update_interval(Duration::from_mins(1));
-    ledger.apply(met("a", 2.5, 0));
-    assert_eq!(ledger.apply(met("a", 2.6, 10)), None);
-    assert_eq!(ledger.apply(met("a", 2.7, 20)), None);
-    assert_eq!(ledger.tick(at(59)), []);
-    let events = ledger.tick(at(60));
-    assert_eq!(events.iter().map(|event| (event.sequence, event.evidence[0].value)).collect::<Vec<_>>(), [(2, 2.7)]);
-    assert_eq!(ledger.tick(at(600)), [], "sent once");
-    assert!(ledger.apply(met("a", 2.8, 600)).is_some(), "after the interval");
-}
-
-#[test]
-fn drops_a_delayed_update_that_was_reverted() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    assert_eq!(ledger.apply(met("a", 2.6, 10)), None);
-    assert_eq!(ledger.apply(met("a", 2.5, 20)), None);
-    assert_eq!(ledger.tick(at(900)), []);
-}
-
-#[test]
-fn changed_values_are_an_update_even_with_equal_texts() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    let mut finding = met("a", 2.5, 300);
-    if let Condition::Met(details) = &mut finding.condition {
-        details.evidence[0].value = 2.501;
-    }
-    assert!(ledger.apply(finding).is_some());
-}
-
 /// Each rise notifies again, so the severity must not fall and rise every minute.
-#[test]
-fn severity_rises_at_once_and_falls_after_ten_minutes() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    let risen = ledger.apply(critical("a", 4.0, 1)).expect("at once");
-    assert_eq!((risen.severity, risen.sequence), (Severity::Critical, 2));
-    for minute in 0..9 {
-        let events =
-            [met("a", 2.5, 60 * minute + 2), critical("a", 4.0, 60 * minute + 32)].map(|one| ledger.apply(one));
-        assert!(events.iter().flatten().all(|event| event.severity == Severity::Critical), "{events:?}");
-    }
-    ledger.apply(met("a", 2.5, 600));
-    assert!(ledger.tick(at(1_199)).iter().all(|event| event.severity == Severity::Critical));
-    let fallen = ledger.tick(at(1_200));
-    assert_eq!(fallen.iter().map(|event| event.severity).collect::<Vec<_>>(), [Severity::Warning]);
-}
-
 #[test]
 fn fault_of_a_node_opens_only_if_it_outlasts_the_outage_of_its_cluster() {
     let outage = IssueKey::new("cluster-unavailable", cluster());
@@ -156,17 +110,6 @@ fn ended_problem_is_not_described_as_present() {
         assert_eq!(gone.summary, recovering);
         assert!(Ledger::is_recovering(&gone));
         assert_eq!(ledger.tick(at(930))[0].summary, closed);
-    }
-}
-
-#[test]
-fn another_problem_is_sent_sooner_than_other_numbers() {
-    for (summary, due) in [("Node a is down, 2 are alive", 300), ("Node a is cut off, 1 are alive", 30)] {
-        let mut ledger = ledger();
-        ledger.apply(summarized("cluster-consensus", "Node a is down, 1 are alive", 0)).expect("opens");
-        assert_eq!(ledger.apply(summarized("cluster-consensus", summary, 3)), None);
-        assert_eq!(ledger.tick(at(due - 1)), []);
-        assert_eq!(ledger.tick(at(due))[0].summary, summary);
     }
 }
 
@@ -224,56 +167,11 @@ fn issue_that_returns_stays_open_until_the_problem_is_gone_for_fifteen_minutes()
 }
 
 #[test]
-fn marks_and_unmarks_stale_issues_at_once() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    let stale = ledger.apply(unknown("a", "No answer.", 1)).expect("stale at once");
-    assert_eq!((stale.state, stale.stale, stale.cause.as_str()), (IssueState::Open, true, "No answer."));
-    assert_eq!(stale.evidence[0].value, 2.5, "the last measured value");
-    assert_eq!(ledger.apply(unknown("a", "No answer.", 2)), None);
-    assert_eq!(ledger.apply(unknown("a", "Refused.", 3)), None, "another reason waits for the interval");
-    assert_eq!(ledger.tick(at(301)).len(), 1);
-    let known = ledger.apply(met("a", 2.5, 302)).expect("known at once");
-    assert_eq!((known.stale, known.sequence), (false, 4));
-    ledger.apply(unknown("a", "No answer.", 303));
-    let closed = ledger.apply(cleared("a", 304)).expect("closes");
-    assert!(!closed.stale);
-}
-
-#[test]
-fn stale_issue_keeps_the_values_of_a_delayed_update() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    ledger.apply(met("a", 3.5, 1));
-    let stale = ledger.apply(unknown("a", "No answer.", 2)).expect("stale");
-    assert_eq!(stale.evidence[0].value, 3.5);
-    assert_eq!(ledger.tick(at(900)), [], "no update is left");
-}
-
-#[test]
 fn ignores_findings_without_an_open_issue() {
     let mut ledger = ledger();
     assert_eq!(ledger.apply(cleared("a", 0)), None);
     assert_eq!(ledger.apply(unknown("a", "No answer.", 0)), None);
     assert_eq!(ledger.close(&key("a"), "No detector.", at(0)), None);
-}
-
-#[test]
-fn times_never_decrease_within_an_episode() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 100));
-    let update = ledger.apply(critical("a", 4.0, 50)).expect("an update");
-    let closed = ledger.apply(cleared("a", 60)).expect("closes");
-    assert_eq!((update.at, closed.at, closed.opened_at), (at(100), at(100), at(100)));
-}
-
-#[test]
-fn updates_continue_after_the_clock_was_set_back() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 7_200));
-    assert!(ledger.apply(met("a", 2.6, 0)).is_some());
-    assert_eq!(ledger.apply(met("a", 2.7, 10)), None, "the interval still applies");
-    assert_eq!(ledger.tick(at(300)).len(), 1);
 }
 
 #[test]
@@ -285,88 +183,12 @@ fn truncates_times_to_milliseconds() {
 }
 
 #[test]
-fn retired_resources_close_and_are_ignored_until_reinstated() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    ledger.apply(met("b", 2.5, 0));
-    let volume = IssueKey::new("disk-usage", node("a").with_part("/var"));
-    ledger.apply(Finding { key: volume.clone(), ..met("a", 2.5, 0) });
-    let closed = ledger.retire(&node("a"), "Node a was removed.", at(1));
-    let keys: Vec<&IssueKey> = closed.iter().map(|event| &event.key).collect();
-    assert_eq!(keys, [&key("a"), &volume]);
-    assert!(closed.iter().all(|event| event.is_closed() && event.cause == "Node a was removed."));
-    assert_eq!(ledger.retired().collect::<Vec<_>>(), [(&node("a"), "Node a was removed.")]);
-    assert_eq!(ledger.apply(met("a", 9.0, 2)), None);
-    assert_eq!(ledger.open().map(|event| &event.key).collect::<Vec<_>>(), [&key("b")]);
-    ledger.reinstate(&node("a"));
-    assert_eq!(ledger.apply(met("a", 9.0, 3)).map(|event| event.sequence), Some(1));
-}
-
-#[test]
-fn reinstating_includes_parts_but_not_the_covering_resource() {
-    let cluster = Resource::new().with_cluster("orders");
-    let mut ledger = ledger();
-    ledger.retire(&cluster, "Cluster sold.", at(0));
-    ledger.reinstate(&node("a"));
-    assert_eq!(ledger.apply(met("a", 2.5, 1)), None, "its cluster is still retired");
-    ledger.retire(&node("b"), "Node removed.", at(2));
-    ledger.reinstate(&cluster);
-    assert_eq!(ledger.retired().count(), 0);
-    assert!(ledger.apply(met("b", 2.5, 3)).is_some());
-}
-
-#[test]
 fn closes_an_issue_without_a_finding() {
     let mut ledger = ledger();
     ledger.apply(met("a", 2.5, 0));
     let closed = ledger.close(&key("a"), "No detector any more.", at(1)).expect("closes");
     assert_eq!((closed.cause.as_str(), closed.sequence), ("No detector any more.", 2));
     assert_eq!(closed.evidence[0].value, 2.5);
-}
-
-#[test]
-fn ignores_older_events_of_the_journal() {
-    let mut ledger = ledger();
-    let opened = ledger.apply(met("a", 2.5, 0)).expect("opens");
-    let update = ledger.apply(critical("a", 4.0, 1)).expect("an update");
-    ledger.fold(&opened);
-    assert_eq!(ledger.find(&key("a")), Some(&update));
-    let closed = ledger.apply(cleared("a", 2)).expect("closes");
-    for event in [&opened, &update, &closed] {
-        ledger.fold(event);
-        assert_eq!(ledger.find(&key("a")), None);
-    }
-    let second = ledger.apply(met("a", 2.5, 3)).expect("opens again");
-    let mut restarted = self::ledger();
-    restarted.restore([second.clone()]);
-    for event in [&opened, &update, &closed, &second] {
-        restarted.fold(event);
-        assert_eq!(restarted.find(&key("a")), Some(&second), "ignores the earlier episode");
-    }
-}
-
-#[test]
-fn sequences_continue_after_lost_events() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    ledger.skip_lost(4);
-    let closed = ledger.apply(cleared("a", 1)).expect("closes");
-    assert_eq!(closed.sequence, 6);
-
-    let opened = ledger.apply(met("a", 2.5, 1)).expect("opens again");
-    let mut restarted = self::ledger();
-    restarted.restore([opened]);
-    restarted.skip_lost(9);
-    // These events were created before the loss was detected.
-    let decided = [critical("a", 4.0, 2), cleared("a", 2), met("a", 2.5, 2)].map(|finding| ledger.apply(finding));
-    for event in decided.iter().flatten() {
-        restarted.fold(event);
-        assert_eq!(restarted.find(&key("a")), Some(event).filter(|event| !event.is_closed()));
-    }
-
-    ledger.apply(met("b", 2.5, 2));
-    ledger.skip_lost(u64::MAX);
-    assert_eq!(ledger.apply(cleared("b", 3)).expect("closes").sequence, u32::MAX);
 }
 
 #[test]
@@ -388,96 +210,6 @@ fn equal_seeds_and_findings_give_equal_events() {
         findings.into_iter().filter_map(|finding| ledger.apply(finding)).collect::<Vec<_>>()
     };
     assert_eq!(run(), run());
-}
-
-#[test]
-fn retired_resource_replaces_its_retired_parts() {
-    let mut ledger = Ledger::new(Random::seeded(1));
-    let cluster = Resource::new().with_cluster("orders");
-    let node = cluster.clone().with_node("a");
-    let volume = node.clone().with_part("/data");
-    for resource in [&volume, &node] {
-        ledger.retire(resource, "sold", at(0));
-    }
-    assert!(ledger.retired().map(|(resource, _)| resource).eq([&node]));
-    ledger.retire(&cluster, "sold", at(0));
-    ledger.retire(&volume, "sold", at(0));
-    assert!(ledger.retired().map(|(resource, _)| resource).eq([&cluster]));
-    let elsewhere = Resource::new().with_node("a");
-    for (resource, retired) in [(&volume, true), (&node, true), (&elsewhere, false)] {
-        assert_eq!(ledger.is_retired(resource), retired, "{resource}");
-    }
-}
-
-#[test]
-fn after_a_restore_the_first_gossip_round_repeats_only_logged_issues() {
-    let mut crash = IssueDetails::new(Severity::Critical, "Fatal error");
-    crash.evidence.push(Reading::new(crate::kurrentdb::log::LINES, 1.0, "1"));
-    let crash = Finding::new(IssueKey::new(NodeFatal::KIND, node("a")), Condition::Met(crash), at(0));
-    let (mut before, mut ledger) = (ledger(), ledger());
-    ledger.restore([met("a", 85.0, 0), crash].into_iter().filter_map(|finding| before.apply(finding)));
-    ledger.repeat_open();
-    let views = Signal::Views(ClusterViews { resource: cluster(), at: at(0), expected: None, nodes: Vec::new() });
-    let repeated = ledger.observe_round(&ClusterRounds::default().observe(&views).expect("a round"));
-    // The other problem may have ended since the backup, and a repetition would open its incident again.
-    assert_eq!(repeated.iter().map(|issue| &**issue.key.kind()).collect::<Vec<_>>(), [NodeFatal::KIND]);
-    assert!(ledger.has_repeats() && ledger.apply(met("a", 85.0, 20)).is_some());
-    assert_eq!((ledger.apply(met("a", 85.0, 30)), ledger.has_repeats()), (None, false));
-}
-
-#[test]
-fn relapse_replaces_the_remedy_of_a_comeback_that_0_1_7_has_saved() {
-    let finding = |remedy: &str, seconds| {
-        let details = IssueDetails::new(Severity::Critical, "Fatal error").with_remedy(remedy);
-        Finding::new(IssueKey::new(NodeFatal::KIND, node("a")), Condition::Met(details), at(seconds))
-    };
-    let mut saved = serde_json::json!(ledger().apply(finding("Enable the restart again.", 0)));
-    saved["key"]["circumstances"] = serde_json::json!({ "comeback": "is_back" });
-    saved["key"]["before_remark"] =
-        serde_json::json!({ "sequence": 1, "summary": "Fatal error", "cause": "", "remedy": "Copy the data." });
-    let mut ledger = ledger();
-    ledger.restore(serde_json::from_value::<IssueEvent>(saved));
-    let relapse = ledger.apply(finding("Copy the data.", 60)).expect("an event");
-    assert_eq!((&*relapse.remedy, &*relapse.for_pager().remedy), ("Copy the data.", "Copy the data."));
-}
-
-#[test]
-fn retiring_a_cluster_removes_its_state() {
-    let mut ledger = ledger();
-    ledger.composer.clusters.entry(cluster().cluster).or_default();
-    for other in [node("a"), cluster().with_part("/data"), Resource::new().with_cluster("billing")] {
-        ledger.retire(&other, "Removed.", at(0));
-    }
-    assert_eq!(ledger.composer.clusters.len(), 1);
-    ledger.retire(&cluster(), "Removed.", at(0));
-    assert!(ledger.composer.clusters.is_empty());
-}
-
-#[test]
-fn duration_is_that_of_the_problem_also_after_a_return_a_restart_and_a_clock_step() {
-    let recovered = |seconds| crate::internal::waiting_to_close(key("a"), "Low.", at(seconds));
-    let mut before = ledger();
-    before.apply(Finding { key: key("a").with_began_at(at(0)), ..met("a", 3.0, 600) });
-    assert_eq!(before.apply(recovered(700)).expect("at once").last_seen_at(), Some(at(700)));
-    let returned = before.apply(met("a", 3.0, 800)).expect("at once");
-    assert_eq!((returned.began_at(), returned.opened_at, returned.last_seen_at()), (at(0), at(600), None));
-    let json = serde_json::to_string(&before.apply(recovered(900))).expect("JSON");
-
-    let mut after = ledger();
-    after.restore([serde_json::from_str(&json).expect("an event")]);
-    after.apply(recovered(950));
-    after.step_clock(TimeDelta::hours(1));
-    let closed = after.apply(cleared("a", 4_800)).expect("closed");
-    assert_eq!((closed.began_at(), closed.duration().num_seconds()), (at(3_600), 900));
-}
-
-#[test]
-fn current_issue_has_the_value_of_a_delayed_update() {
-    let mut ledger = ledger();
-    ledger.apply(met("a", 2.5, 0));
-    assert_eq!(ledger.apply(met("a", 7.7, 10)), None);
-    let current = ledger.current().next().expect("an issue");
-    assert_eq!((current.sequence, &*current.cause, current.value().map(|it| it.value)), (1, "Load 7.7.", Some(7.7)));
 }
 
 #[test]

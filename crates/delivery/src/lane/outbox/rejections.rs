@@ -127,7 +127,12 @@ impl Rejections {
 
     /// Returns whether the entry had a rejection.
     pub(super) fn remove(&mut self, entry: usize) -> bool {
-        let had_letter = self.letters.remove(&entry).is_some();
+        let had_letter = self.remove_letter(entry);
         self.reset(entry) || had_letter
+    }
+
+    /// Returns whether the entry had a dead letter.
+    pub(super) fn remove_letter(&mut self, entry: usize) -> bool {
+        self.letters.remove(&entry).is_some()
     }
 }

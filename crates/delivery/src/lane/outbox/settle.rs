@@ -223,7 +223,7 @@ impl Outbox {
     /// Ends the attempts for an event that was accepted or given up, also as a dead letter. A close ends its episode too.
     pub(super) fn finish(&mut self, ended: &Ended) {
         self.reset_attempts(ended.id);
-        self.rejections.remove(ended.id);
+        self.rejections.remove_letter(ended.id);
         let stamp = ended.waiting.stamp();
         if stamp.closes {
             // After a crash, a repeated close would close the alert of the next episode.
