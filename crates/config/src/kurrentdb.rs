@@ -137,7 +137,7 @@ fn check_unused(section: &Section<'_>, part: &str, is_on: Option<bool>, keys: &[
 
 fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilder, Refused> {
     let mut builder = intervals(KurrentDb::builder(&*keys.cluster), &keys)
-        .with_name(section.name())
+        .with_section_name(section.name(), !section.has("name"))
         .with_nodes(keys.nodes.0)
         .with_discover(keys.discover)
         .with_removed(keys.removed)

@@ -44,7 +44,7 @@ pub(crate) fn register(registry: Registry) -> Registry {
 fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let keys: TailKeys = section.parse()?;
     let mut builder = Tail::builder()
-        .with_name(section.name())
+        .with_section_name(section.name(), !section.has("name"))
         .with_path(keys.path.get())
         .with_from(keys.from)
         .with_coverage_reports(true)

@@ -182,6 +182,10 @@ impl<S: Source> Source for Watched<S> {
         self.source.name()
     }
 
+    fn unnamed(&self) -> Option<&dyn tidegate_source::unnamed::Unnamed> {
+        self.source.unnamed()
+    }
+
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         self.open_at(from, None, MetricDemand::default()).await
     }

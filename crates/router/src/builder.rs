@@ -215,7 +215,9 @@ impl RouterBuilder {
         resources: impl IntoIterator<Item = Resource>,
         is_polled: bool,
     ) -> Self {
-        self.sources.push(SourceState::new(Arc::new(source), resources.into_iter().collect(), is_polled));
+        let mut source = SourceState::new(Arc::new(source), resources.into_iter().collect(), is_polled);
+        source.yield_name_to(self.sources.iter().find(|first| first.name == source.name));
+        self.sources.push(source);
         self
     }
 

@@ -61,6 +61,7 @@ pub(crate) enum Request {
     IntegrationStatus(Name, oneshot::Sender<Result<IntegrationStatus, RouterError>>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Pending(Resource, oneshot::Sender<Vec<(Name, PendingIssue)>>),
+    Cursors(oneshot::Sender<Vec<(Name, Cursor)>>),
     Cursor(Name, oneshot::Sender<Option<Cursor>>),
     Rules(oneshot::Sender<BTreeMap<Name, RuleStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),

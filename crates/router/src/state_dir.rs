@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tidegate_delivery::{SavedEvents, SourcePosition};
-use tidegate_store::disk::{Directory, Folder};
+use tidegate_event::{Cursor, Name};
+use tidegate_store::disk::{Directory, Folder, unlocked_view};
 use tidegate_store::{
     Change, DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind,
 };
 
-use crate::engine::StoreLocation;
+use crate::engine::{StoreLocation, saved_cursors};
 use crate::stores::{ISSUES_MARK, MARK};
 use crate::{Records, RouterBuilder};
 
@@ -114,6 +115,29 @@ impl StateDir {
         marks.retain(|mark| ![MARK, ISSUES_MARK].contains(&&*mark.name));
         marks.retain(|mark| saved.iter().all(|(name, saved)| **name != *mark.name || saved.number < mark.number));
         Ok(marks.into_iter().map(|mark| SourcePosition::change(&mark.name, mark.number, mark.cursor)).collect())
+    }
+
+    /// Reads the cursors in a folder, by the names of their sources. It neither changes nor locks the folder.
+    ///
+    /// # Errors
+    /// When a store cannot be read, which can also happen while its router writes.
+    #[doc(hidden)]
+    pub async fn saved_cursors(dir: &Path) -> Result<Vec<(Name, Cursor)>, StoreError> {
+        let exists = |path: &Path| {
+            path.try_exists()
+                .map_err(|error| StoreError::new(StoreErrorKind::Io, path.display().to_string()).with_source(error))
+        };
+        if !exists(dir)? {
+            return Ok(Vec::new());
+        }
+        let directory = Directory::new(dir);
+        let [state, bulk] = [directory.clone(), directory.join(Self::BULK)].map(unlocked_view);
+        let saved = SavedEvents::load(&blocking(move || DiskState::open_in(state)).await?).await?;
+        let mut marks = Vec::new();
+        if exists(&dir.join(Self::BULK))? {
+            marks = blocking(move || DiskLog::open_in(bulk, DiskLogOptions::new())).await?.marks().await?;
+        }
+        saved_cursors(&saved, marks)
     }
 
     /// Makes `router` use these stores.

@@ -75,6 +75,8 @@ mod demand;
 mod error;
 mod inspection;
 mod source;
+#[doc(hidden)]
+pub mod unnamed;
 
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
 #[doc(hidden)]

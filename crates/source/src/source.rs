@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use futures_util::stream::BoxStream;
 use tidegate_event::{Cursor, Signal};
 
+use crate::unnamed::Unnamed;
 use crate::{Ack, MetricDemand, SourceError};
 
 /// A batch of signals from a source.
@@ -120,6 +121,12 @@ pub trait Source: Send + Sync {
     fn regular_polls(&self) -> PollIntervals {
         PollIntervals::default()
     }
+
+    /// Returns the source if it has its default name.
+    #[doc(hidden)]
+    fn unnamed(&self) -> Option<&dyn Unnamed> {
+        None
+    }
 }
 
 /// The regular times between the intakes of a source. `None`: it has no such polls.
@@ -162,6 +169,10 @@ impl<T: Source + ?Sized> Source for Box<T> {
     fn regular_polls(&self) -> PollIntervals {
         (**self).regular_polls()
     }
+
+    fn unnamed(&self) -> Option<&dyn Unnamed> {
+        (**self).unnamed()
+    }
 }
 
 #[async_trait]
@@ -193,5 +204,9 @@ impl<T: Source + ?Sized> Source for Arc<T> {
 
     fn regular_polls(&self) -> PollIntervals {
         (**self).regular_polls()
+    }
+
+    fn unnamed(&self) -> Option<&dyn Unnamed> {
+        (**self).unnamed()
     }
 }

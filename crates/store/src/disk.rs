@@ -83,6 +83,8 @@ pub use folder::Folder;
 pub use lock::DirLock;
 pub use log::{DiskLog, LogDriver};
 pub use options::DiskLogOptions;
+#[doc(hidden)]
+pub use overlay::unlocked_view;
 pub use recover::{Cut, Recovered};
 pub use repair::{Damage, inspect, inspect_in, repair, repair_in};
 #[cfg(feature = "contract")]

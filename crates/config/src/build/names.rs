@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_source::unnamed::second_name;
+
 use crate::read::text_of;
 use crate::report::Problem;
 use crate::tree::Node;
@@ -15,11 +17,7 @@ pub(crate) fn source_name(kind: &str, cluster: Option<&Node>, is_taken: bool) ->
     let Some(cluster) = cluster.filter(|_| is_taken).and_then(|node| text_of(node).ok()?) else {
         return kind.to_owned();
     };
-    format!("{kind}-{cluster}")
-        .chars()
-        .map(|letter| if is_of_name(letter) { letter } else { '-' })
-        .take(MAX_NAME)
-        .collect()
+    second_name(kind, &cluster)
 }
 
 pub(super) fn is_of_name(letter: char) -> bool {

@@ -68,6 +68,8 @@ use self::log_losses::LogLosses;
 use self::mutes::Mutes;
 pub(crate) use self::sources::SourceState;
 use self::sources::Sources;
+#[cfg(feature = "disk")]
+pub(crate) use self::sources::saved_cursors;
 pub(crate) use self::storage::StoreLocation;
 use self::storage::{Ended, Settled, Storage};
 use self::timers::NamedTimers;

@@ -137,7 +137,8 @@ impl Engine {
         self.issues.demand().set_selection(None, self.additions.needs_lines().then(MetricSelection::default));
     }
 
-    pub(super) fn add_source(&mut self, source: SourceState) -> Result<(), RouterError> {
+    pub(super) fn add_source(&mut self, mut source: SourceState) -> Result<(), RouterError> {
+        self.sources.name_added(&mut source);
         if self.sources.find(&source.name).is_some() {
             let context = format!("there is a source `{}` already; replace it, or use another name", source.name);
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
@@ -151,6 +152,9 @@ impl Engine {
         let has_issue = self.issues.has_own(source.issue_key());
         let name = source.name.clone();
         let number = self.sources.add(source, None, has_issue);
+        if self.sources.move_positions() {
+            self.storage.request_save();
+        }
         self.resume_source(&name);
         self.step(|engine| engine.sources.update_resting_of(number, &engine.issues));
         self.sources.start_one(number, self.issues.demand());

@@ -67,6 +67,7 @@ impl Engine {
                 drop(reply.send(self.issues.pending(&cluster)));
                 self.step(|engine| engine.issues.take_findings());
             }
+            Request::Cursors(reply) => drop(reply.send(self.sources.cursors())),
             Request::Cursor(source, reply) => drop(reply.send(self.sources.cursor_by_name(&source))),
             Request::Rules(reply) => {
                 drop(reply.send(self.issues.rules()));
@@ -107,7 +108,10 @@ impl Engine {
             }
             Command::Remove(name) => return self.remove_integration(&name).await,
             Command::AddSource(source) => return self.add_source(*source),
-            Command::ReplaceSource(source) => return self.end_source(&source.name.clone(), Some(*source), inbox).await,
+            Command::ReplaceSource(mut source) => {
+                self.sources.name_successor(&mut source);
+                return self.end_source(&source.name.clone(), Some(*source), inbox).await;
+            }
             Command::RemoveSource(name) => return self.end_source(&name, None, inbox).await,
             Command::SetLabels(resource, labels) => self.issues.set_labels(&resource, labels),
             Command::Retell(name) => self.integrations.retell(&name, self.issues.ledger())?,

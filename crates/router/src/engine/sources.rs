@@ -3,6 +3,7 @@
 mod late_polls;
 mod position;
 mod timers;
+mod unnamed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -22,6 +23,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use self::late_polls::{Delays, LatePolls, Load, Polls};
+#[cfg(feature = "disk")]
+pub(crate) use self::position::saved_cursors;
 use self::position::{Position, ahead_name};
 pub(super) use self::timers::{PollTimers, SourceTimers};
 use super::effects::Effects;
@@ -159,29 +162,19 @@ impl Sources {
         }
     }
 
-    /// Restores the positions. The state and the bulk log have one each. `was_shared`: the state was shared at the last start.
+    /// Restores the positions. `was_shared`: the state was shared at the last start.
     pub(super) fn restore(
         &mut self,
         saved: &SavedEvents,
         marks: Vec<Mark>,
         was_shared: bool,
     ) -> Result<(), StoreError> {
-        for (name, saved) in saved.positions()? {
-            self.positions.entry(name.into()).or_default().restore(saved.number, saved.cursor);
-        }
-        for Mark { name, number, cursor } in marks {
-            let position = self.positions.entry(name).or_default();
-            // Another machine may have continued since, with lower numbers.
-            if was_shared && position.cursor.is_some() {
-                position.number = position.number.max(number);
-            } else {
-                position.restore(number, cursor);
-            }
-        }
+        self.positions = position::restore(saved, marks, was_shared)?;
         // After an import or export, the next start chooses between state and log by the other rule.
         if was_shared != self.is_shared {
             self.positions.iter_mut().for_each(|(name, position)| position.save_again(name));
         }
+        self.move_positions();
         Ok(())
     }
 
@@ -345,6 +338,10 @@ impl Sources {
 
     pub(super) fn cursor_by_name(&self, name: &Name) -> Option<Cursor> {
         self.positions_of(self.find(name)?).cursor
+    }
+
+    pub(super) fn cursors(&self) -> Vec<(Name, Cursor)> {
+        position::cursors(&self.positions)
     }
 
     pub(super) fn opened(&mut self, source: usize, now: DateTime<Utc>) {

@@ -74,6 +74,15 @@ impl Handle {
         self.ask(|reply| Request::Cursor(source.into(), reply)).await
     }
 
+    /// Returns the latest cursors by the names of their sources, including sources that are no longer configured.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    #[doc(hidden)]
+    pub async fn cursors(&self) -> Result<Vec<(Name, Cursor)>, RouterError> {
+        self.ask(Request::Cursors).await
+    }
+
     /// Returns the names of the rules and checks, without a request to the router.
     #[doc(hidden)]
     pub fn rule_names(&self) -> &BTreeSet<Name> {

@@ -78,6 +78,7 @@ mod stores;
 mod stories;
 mod storm;
 mod timeline;
+mod unnamed_sources;
 mod usage;
 mod window;
 mod world;

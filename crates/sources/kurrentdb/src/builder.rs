@@ -34,6 +34,7 @@ const SHORTEST_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct KurrentDbBuilder {
     name: String,
+    is_unnamed: bool,
     cluster: String,
     nodes: Vec<String>,
     credentials: Option<Credentials>,
@@ -64,6 +65,7 @@ impl KurrentDbBuilder {
     pub(crate) fn new(cluster: String) -> Self {
         Self {
             name: "kurrentdb".to_owned(),
+            is_unnamed: true,
             cluster,
             nodes: Vec::new(),
             credentials: None,
@@ -91,10 +93,17 @@ impl KurrentDbBuilder {
         }
     }
 
-    /// Sets the name of the source, unique within a router. Default: `kurrentdb`.
+    /// Sets the name of the source, unique within a router. Default: `kurrentdb`, or `kurrentdb-CLUSTER` if the router already
+    /// has that name. Without a name, its saved cursor follows its nodes or its cluster.
     pub fn with_name(mut self, name: impl Into<String>) -> Self {
-        self.name = name.into();
+        (self.name, self.is_unnamed) = (name.into(), false);
         self
+    }
+
+    /// Sets a name that only follows from the order of the sources, if `is_unnamed`.
+    #[doc(hidden)]
+    pub fn with_section_name(self, name: &str, is_unnamed: bool) -> Self {
+        Self { is_unnamed, ..self.with_name(name) }
     }
 
     /// Sets the nodes to poll, 1 to 32, as `https://host:port` or `http://host:port`. The default port is 2113. Prefer
@@ -323,6 +332,7 @@ impl KurrentDbBuilder {
         });
         Ok(KurrentDb::new(Inner {
             name: self.name,
+            is_unnamed: self.is_unnamed,
             cluster,
             gossip,
             polls_gossip: self.gossip_interval.is_some(),

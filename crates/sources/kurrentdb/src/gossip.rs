@@ -22,7 +22,7 @@ mod laggards;
 mod losses;
 mod majority;
 mod members;
-mod memory;
+pub(crate) mod memory;
 mod path_recording;
 mod positions;
 mod recording;

@@ -10,6 +10,7 @@ use tidegate_base::Secret;
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
 use tidegate_event::{ClusterState, Cursor, Name, Resource};
 use tidegate_scrape::Filter;
+use tidegate_source::unnamed::{Fit, Unnamed};
 use tidegate_source::{Inspection, Intake, MetricDemand, PollIntervals, Source, SourceError};
 
 use crate::builder::METRICS_INTERVAL;
@@ -42,6 +43,7 @@ pub struct KurrentDb {
 #[derive(Clone)]
 pub(crate) struct Inner {
     pub(crate) name: String,
+    pub(crate) is_unnamed: bool,
     pub(crate) cluster: Resource,
     pub(crate) gossip: Arc<GossipSettings>,
     /// Whether the open source polls the gossip. The checks always do.
@@ -321,6 +323,20 @@ impl Source for KurrentDb {
 
     fn regular_polls(&self) -> PollIntervals {
         PollIntervals { gossip: self.gossip_interval(), samples: self.metrics_interval() }
+    }
+
+    fn unnamed(&self) -> Option<&dyn Unnamed> {
+        self.inner.is_unnamed.then_some(self)
+    }
+}
+
+impl Unnamed for KurrentDb {
+    fn cluster_name(&self) -> Option<&str> {
+        self.inner.cluster.cluster.as_deref()
+    }
+
+    fn fit(&self, cursor: &Cursor) -> Fit {
+        crate::gossip::memory::fit(cursor, &self.inner.gossip)
     }
 }
 

@@ -22,8 +22,10 @@ const LONGEST_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Builds a [`Tail`]. [`build`](TailBuilder::build) validates all settings.
 #[must_use]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct TailBuilder {
     name: String,
+    is_unnamed: bool,
     cluster: Option<Name>,
     node: Option<Name>,
     path: PathBuf,
@@ -41,8 +43,10 @@ pub struct TailBuilder {
 }
 
 /// The validated settings.
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub(crate) struct Settings {
     pub(crate) name: String,
+    pub(crate) is_unnamed: bool,
     pub(crate) resource: Resource,
     pub(crate) path: PathBuf,
     pub(crate) search_path: SearchPath,
@@ -67,6 +71,7 @@ impl TailBuilder {
     pub(crate) fn new() -> Self {
         Self {
             name: "tail".to_owned(),
+            is_unnamed: true,
             cluster: None,
             node: None,
             path: PathBuf::new(),
@@ -84,10 +89,17 @@ impl TailBuilder {
         }
     }
 
-    /// Sets the name of the source, unique within a router. Default: `tail`.
+    /// Sets the name of the source, unique within a router. Default: `tail`, or `tail-CLUSTER` if the router already
+    /// has that name. Without a name, its saved cursor follows its path.
     pub fn with_name(mut self, name: impl Into<String>) -> Self {
-        self.name = name.into();
+        (self.name, self.is_unnamed) = (name.into(), false);
         self
+    }
+
+    /// Sets a name that only follows from the order of the sources, if `is_unnamed`.
+    #[doc(hidden)]
+    pub fn with_section_name(self, name: &str, is_unnamed: bool) -> Self {
+        Self { is_unnamed, ..self.with_name(name) }
     }
 
     /// Sets the cluster of the node that writes the files. Default: none.
@@ -217,6 +229,7 @@ impl TailBuilder {
             lowest_level: level_of_files.max(self.min_level).unwrap_or(LogLevel::Verbose),
             search_path,
             name: self.name,
+            is_unnamed: self.is_unnamed,
             path: self.path,
             from: self.from,
             interval: self.interval,
@@ -327,6 +340,13 @@ fn check_fields(names: &JsonNames) -> Result<(), TailError> {
 }
 
 impl Settings {
+    /// Returns a hash of the path and the resource, by which the source finds its cursor under another name.
+    pub(crate) fn owner(&self) -> u64 {
+        let names = [&self.resource.cluster, &self.resource.node].map(|name| name.as_deref().unwrap_or_default());
+        let parts = [self.path.as_os_str().as_encoded_bytes(), names[0].as_bytes(), names[1].as_bytes()];
+        tidegate_event::internal::stable_hash(parts.into_iter().flat_map(|part| part.iter().copied().chain([0])))
+    }
+
     pub(crate) fn parser(&self) -> Parser {
         let parser = self.format_parser();
         if !self.has_container_logs && !self.joins_stack_traces {

@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use tidegate_event::{Cursor, LogLevel, LogRecord, Resource};
+use tidegate_source::unnamed::{Fit, Unnamed};
 use tidegate_source::{Inspection, Intake, MetricDemand, Source, SourceError};
 
 use crate::builder::Settings;
@@ -96,6 +97,20 @@ impl Source for Tail {
             }
         };
         Ok(stream::unfold(Some(reader), next).boxed())
+    }
+
+    fn unnamed(&self) -> Option<&dyn Unnamed> {
+        self.settings.is_unnamed.then_some(self)
+    }
+}
+
+impl Unnamed for Tail {
+    fn cluster_name(&self) -> Option<&str> {
+        self.settings.resource.cluster.as_deref()
+    }
+
+    fn fit(&self, cursor: &Cursor) -> Fit {
+        crate::follow::fit(cursor, &self.settings)
     }
 }
 

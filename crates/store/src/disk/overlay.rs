@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::error::unless_full;
-use super::{File, Files};
+use super::{Directory, File, Files, Folder};
 use crate::StoreError;
 
 /// The unit in which changes are kept, in bytes.
@@ -18,6 +18,15 @@ pub(super) struct Overlay {
     real: Arc<dyn Files>,
     /// `None` after [`discard`](Self::discard).
     names: Mutex<Option<Names>>,
+    takes_lock: bool,
+}
+
+/// Returns a view of a folder in which a store can be opened without changing it, and without keeping its owner out.
+///
+/// While the owner writes, opening or reading the store can fail.
+#[doc(hidden)]
+pub fn unlocked_view(directory: Directory) -> Arc<dyn Files> {
+    Arc::new(Overlay { takes_lock: false, ..Overlay::new(Arc::new(Folder::created_by_lock(directory))) })
 }
 
 /// The names that were used. `None` stands for a removed file.
@@ -59,7 +68,7 @@ fn entry(names: &mut Names, name: &str) -> io::Result<Entry> {
 
 impl Overlay {
     pub(super) fn new(real: Arc<dyn Files>) -> Self {
-        Self { real, names: Mutex::new(Some(Names::new())) }
+        Self { real, names: Mutex::new(Some(Names::new())), takes_lock: true }
     }
 
     /// Forgets all changes. From now on, it and its open files read the real files.
@@ -120,7 +129,7 @@ impl Files for Overlay {
     }
 
     fn lock(&self) -> Result<Box<dyn Debug + Send + Sync>, StoreError> {
-        self.real.lock()
+        if self.takes_lock { self.real.lock() } else { Ok(Box::new(())) }
     }
 
     fn path(&self, name: &str) -> String {

@@ -8,6 +8,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::ClusterHistory;
 use tidegate_event::{Cursor, Name};
+use tidegate_source::unnamed::Fit;
 
 use super::GossipSettings;
 use super::laggards::SavedLaggards;
@@ -47,6 +48,7 @@ pub(super) struct Memory {
 /// The borrowed form of [`Memory`].
 #[derive(Hash, Serialize)]
 pub(super) struct Snapshot<'a> {
+    pub(super) cluster: Option<&'a Name>,
     pub(super) configured: Vec<Name>,
     pub(super) added: &'a [Name],
     pub(super) strangers: &'a [Name],
@@ -126,6 +128,31 @@ impl Memory {
     }
 }
 
+/// Returns how well the cursor of any source fits these settings.
+pub(crate) fn fit(cursor: &Cursor, settings: &GossipSettings) -> Fit {
+    #[derive(Deserialize)]
+    struct Owner {
+        /// `None` in the cursor of 0.1.7 or earlier.
+        cluster: Option<Name>,
+        configured: Vec<Name>,
+    }
+    let parts = Parts::of(Some(cursor));
+    let json = parts.gossip().split_once(JSON_START).map_or("", |(_, json)| json);
+    let nodes = format!("nodes={:x}", hash(&settings.sorted_names()));
+    let has_same_nodes = parts.gossip().split(' ').nth(1) == Some(&nodes);
+    let Ok(Owner { cluster, configured }) = serde_json::from_str(json) else {
+        return if has_same_nodes { Fit::Exact } else { Fit::Unknown };
+    };
+    let has_same_name = cluster.map(|cluster| Some(cluster) == settings.cluster.cluster);
+    match (has_same_name, configured.iter().any(|node| settings.lists(node))) {
+        (Some(true) | None, _) if has_same_nodes => Fit::Exact,
+        (_, true) => Fit::Subject,
+        (Some(true), false) => Fit::Cluster,
+        (Some(false), false) => Fit::Foreign,
+        (None, false) => Fit::Unknown,
+    }
+}
+
 fn hash(nodes: &[Name]) -> u64 {
     SavedHash::new().list(nodes).finish()
 }
@@ -133,6 +160,28 @@ fn hash(nodes: &[Name]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cursor_fits_by_its_nodes_and_its_cluster() {
+        let source = crate::KurrentDb::builder("orders").with_nodes(["http://a:2113"]).build().expect("valid");
+        let cursor = |node: &str, cluster: &str| {
+            format!(r#"voters=1 nodes={:x}{JSON_START}{{{cluster}"configured":["{node}"]}}"#, hash(&[node.into()]))
+        };
+        let [own, other] = ["orders", "billing"].map(|name| format!(r#""cluster":"{name}","#));
+        for (cursor, expected) in [
+            (cursor("a:2113", &own), Fit::Exact),
+            (cursor("a:2113", &other), Fit::Subject),
+            (cursor("b:2113", &own), Fit::Cluster),
+            (cursor("b:2113", &other), Fit::Foreign),
+            // Those of earlier releases.
+            (cursor("a:2113", ""), Fit::Exact),
+            (cursor("b:2113", ""), Fit::Unknown),
+            (format!("voters=1 nodes={:x}", hash(&["a:2113".into()])), Fit::Exact),
+            (r#"{"v":1,"d":[],"f":[]}"#.to_owned(), Fit::Unknown),
+        ] {
+            assert_eq!(fit(&Cursor::new(&*cursor), &source.inner.gossip), expected, "{cursor}");
+        }
+    }
 
     /// The cursors of earlier releases have only this hash of their nodes.
     #[test]

@@ -124,6 +124,7 @@ impl ClusterTracker {
         let Self { ref members, ref history, ref starts, needs_credentials, .. } = *self;
         let configured = self.settings.sorted_names();
         let snapshot = Snapshot {
+            cluster: self.settings.cluster.cluster.as_ref(),
             configured,
             added: &self.added,
             strangers: &self.strangers,

@@ -11,8 +11,10 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use serde::{Deserialize, Serialize};
 use tidegate_event::Cursor;
+use tidegate_source::unnamed::Fit;
 
 use super::file_id::Inode;
+use crate::builder::Settings;
 use crate::search::{FileOrder, FoundFile};
 
 const VERSION: u8 = 1;
@@ -24,6 +26,9 @@ const PLAIN_LIMIT: usize = 4 * 1024;
 pub(super) struct Positions<F> {
     #[serde(rename = "v")]
     version: u8,
+    /// The [hash](crate::builder::Settings::owner) of the source's settings. Earlier versions have none.
+    #[serde(rename = "w", default, skip_serializing_if = "Option::is_none")]
+    owner: Option<u64>,
     /// In cursors of earlier versions: the last file of each series that was read completely, like all before it.
     #[serde(rename = "d")]
     pub(super) finished: Vec<(String, FileOrder)>,
@@ -98,14 +103,26 @@ impl Positions<FilePosition> {
     }
 }
 
+/// Returns how well the cursor of any source fits these settings.
+pub(crate) fn fit(cursor: &Cursor, settings: &Settings) -> Fit {
+    match Positions::parse(cursor) {
+        Some(positions) if positions.owner == Some(settings.owner()) => Fit::Exact,
+        Some(positions) if positions.files.iter().any(|file| settings.search_path.covers(file.path.as_ref())) => {
+            Fit::Subject
+        }
+        _ => Fit::Unknown,
+    }
+}
+
 impl<'a> Positions<&'a FilePosition> {
     pub(super) fn to_cursor(
         files: impl Iterator<Item = &'a FilePosition>,
         finished: &BTreeMap<String, FileOrder>,
         first_start: Option<DateTime<Utc>>,
+        owner: u64,
     ) -> Cursor {
         let finished = finished.iter().map(|(group, order)| (group.clone(), order.clone())).collect();
-        let positions = Self { version: VERSION, finished, files: files.collect(), first_start };
+        let positions = Self { version: VERSION, owner: Some(owner), finished, files: files.collect(), first_start };
         // Neither serialising this data nor compressing it in memory can fail.
         let json = serde_json::to_string(&positions).unwrap_or_default();
         if json.len() <= PLAIN_LIMIT {
@@ -215,7 +232,7 @@ mod tests {
         };
         for (count, limit) in [(10, 2_000), (2_000, 110_000)] {
             let positions: Vec<FilePosition> = (0..count).map(position).collect();
-            let cursor = Positions::to_cursor(positions.iter(), &BTreeMap::new(), None);
+            let cursor = Positions::to_cursor(positions.iter(), &BTreeMap::new(), None, 0);
             assert!(cursor.as_str().len() < limit, "{count} files: {} bytes", cursor.as_str().len());
             assert_eq!(Positions::parse(&cursor).expect("valid").files, positions);
         }

@@ -163,7 +163,7 @@ impl Follower {
 
     pub(crate) fn cursor(&self) -> Cursor {
         let open = self.files.iter().map(|file| &file.position);
-        Positions::to_cursor(self.closed.iter().chain(open), &self.finished, self.first_start)
+        Positions::to_cursor(self.closed.iter().chain(open), &self.finished, self.first_start, self.settings.owner())
     }
 
     pub(crate) fn has_searched(&self) -> bool {

@@ -21,4 +21,5 @@ mod tests;
 mod watch;
 
 pub(crate) use self::batch::Batch;
+pub(crate) use self::cursor::fit;
 pub(crate) use self::follower::{Follower, Now};

@@ -38,7 +38,7 @@ impl Fixture {
     /// Continues with a new follower, from the saved positions.
     fn restart(&mut self) {
         let files = self.follower.files.iter().map(|file| &file.position);
-        let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None);
+        let cursor = cursor::Positions::to_cursor(files, &std::collections::BTreeMap::new(), None, 0);
         self.follower = Follower::new(self.follower.settings.clone(), Some(&cursor));
     }
 

@@ -96,6 +96,32 @@ impl SearchPath {
         result
     }
 
+    /// Returns whether the path leads to a file, or to a folder with it. It does not read the disk.
+    pub(crate) fn covers(&self, file: &Path) -> bool {
+        let Ok(rest) = file.strip_prefix(&self.base) else { return false };
+        let mut remaining = vec![self.parts.as_slice()];
+        for name in rest {
+            let mut next = Vec::new();
+            while let Some(parts) = remaining.pop() {
+                match parts {
+                    [] => return true,
+                    [Part::Literal(literal), rest @ ..] => next.extend((literal == name).then_some(rest)),
+                    [Part::Pattern(glob), rest @ ..] => {
+                        next.extend(glob.matches(&name.to_string_lossy()).then_some(rest));
+                    }
+                    [Part::Folders, rest @ ..] => {
+                        next.push(parts);
+                        remaining.push(rest);
+                    }
+                }
+            }
+            next.sort_unstable_by_key(|parts| parts.len());
+            next.dedup_by_key(|parts| parts.len());
+            remaining = next;
+        }
+        remaining.iter().any(|parts| parts.is_empty())
+    }
+
     fn match_parts(&self, path: &Path, parts: &[Part], depth: usize, result: &mut SearchResult) {
         match parts {
             [] => self.add_match(path, result),
@@ -341,5 +367,23 @@ mod tests {
         std::os::unix::fs::symlink("app.log", folder.path().join("real/current.log")).expect("a link");
         let both = search(folder.path(), "", None);
         assert_eq!(both, ["real/app.log", "real/current.log"]);
+    }
+
+    #[test]
+    fn path_covers_the_files_that_it_leads_to() {
+        for (path, file, is_covered) in [
+            ("/log/a", "/log/a/1/log.json", true),
+            ("/log/a", "/log/ab/log.json", false),
+            ("/log/a.txt", "/log/a.txt", true),
+            ("/log/*.txt", "/log/a.txt", true),
+            ("/log/*.txt", "/log/a.json", false),
+            ("/log/db-*/out", "/log/db-1/out/0.log", true),
+            ("/log/db-*/out", "/log/web-1/out/0.log", false),
+            ("/log/**/a.txt", "/log/a.txt", true),
+            ("/log/**/a.txt", "/log/1/2/a.txt", true),
+            ("/log/**/a.txt", "/log/1/2/b.txt", false),
+        ] {
+            assert_eq!(SearchPath::new(path.as_ref(), None).covers(file.as_ref()), is_covered, "{path} {file}");
+        }
     }
 }

@@ -73,3 +73,35 @@ async fn delivers_a_file_larger_than_the_bulk_log() {
     handle.stop();
     drop(running.await.expect("no panic").expect("no error"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn positions_follow_the_path_when_the_order_and_the_cluster_change() {
+    let (nodes, stores) = ([Node::new(), Node::new()], (Arc::new(MemoryLog::new()), Arc::new(MemoryState::new())));
+    let messages = Arc::new(Mutex::new(Vec::new()));
+    let mut expected = Vec::new();
+    for (round, order) in [[(0, "a"), (1, "b")], [(1, "b"), (0, "a")], [(0, "c"), (1, "d")]].into_iter().enumerate() {
+        let sink = SlowSink { profile: Profile::new("slow").with_batch(100), messages: Arc::clone(&messages) };
+        let mut router = Router::builder()
+            .with_storage(Arc::clone(&stores.0), Arc::clone(&stores.1))
+            .with_integration(Integration::new("slow", sink, Subscription::new([EventKind::Log])));
+        for (index, cluster) in order {
+            expected.push(format!("{round} {index}"));
+            nodes[index].append("log20260725.json", expected.last().map(String::as_str));
+            let tail = nodes[index].tail().with_cluster(cluster).with_from(StartFrom::Beginning);
+            router = router.with_source(tail.build().expect("a tail"));
+        }
+        let router = router.build().expect("a router");
+        let handle = router.handle();
+        let running = tokio::spawn(router.run());
+        while messages.lock().expect("no panic").len() < expected.len() {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        handle.stop();
+        drop(running.await.expect("no panic").expect("no error"));
+    }
+    let mut messages = messages.lock().expect("no panic").clone();
+    messages.sort();
+    expected.sort();
+    assert_eq!(messages, expected);
+}
