@@ -233,7 +233,32 @@ async fn the_commands_use_what_the_running_agent_remembers() {
 
     agent.kill();
     let without_memory = start(&mut site.command(&["health", "--ok-to-stop", &node]));
-    assert_contains(&output(without_memory, 1, "No"), &["pass --expected-nodes"]);
+    assert_contains(&output(without_memory, 1, "No"), &["Only 2 of 5", "members that it has saved"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn ok_to_stop_refuses_what_it_cannot_read() {
+    let (cluster, nodes) = serve(|cluster| cluster.forbid("/subscriptions")).await;
+    let site = Site::new(&format!(
+        "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = {:?}\nexpected_nodes = 3\n\
+         [[integration]]\nname = 'console'\nsink = 'console'\n",
+        nodes.urls()
+    ));
+    let leader = cluster.leaders()[0];
+    let [leader, follower] = [leader, leader % 3 + 1].map(|node| cluster.address(node));
+    let check = |node: &str, flags: &[&str]| start(site.command(&["health", "--ok-to-stop", node]).args(flags));
+    let checks = [check(&leader, &[]), check(&leader, &["--ignore-subscriptions"]), check(&follower, &[])];
+    let [unread, ignored, of_follower] = checks;
+    assert_contains(&output(unread, 1, "No"), &["Cannot read the persistent subscriptions", "--ignore-subscriptions"]);
+    output(ignored, 0, "Yes");
+    assert_contains(&output(of_follower, 0, "Yes"), &["knows no earlier loss"]);
+
+    std::fs::create_dir(site.path("state")).expect("created");
+    assert_contains(&output(check(&follower, &[]), 0, "Yes"), &["knows no earlier loss"]);
+    assert_eq!(site.path("state").read_dir().expect("a directory").count(), 0);
+    site.write("state/state.redb", "x".repeat(10_000));
+    let damaged = check(&follower, &[]);
+    assert_contains(&output(damaged, 1, "No"), &["unknown whether the node has the last copy", "state.redb"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

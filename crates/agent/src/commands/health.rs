@@ -1,6 +1,7 @@
 //! `tidegate health`: prints the running agent's report on each cluster, or else runs the detectors for some seconds.
 
 mod address;
+mod memory;
 mod ok_to_stop;
 
 use std::path::Path;
@@ -42,7 +43,8 @@ pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, F
         let [cluster] = clusters.as_slice() else {
             return Err(Failure::Usage(format!("choose one of the clusters with --cluster: {}", names(&clusters))));
         };
-        return ok_to_stop::run(cluster, node, state_dir.as_deref(), &args, &context.screen).await;
+        let state = memory::StateLocation::of(&plan, state_dir.as_deref());
+        return ok_to_stop::run(cluster, node, state, &args, &context.screen).await;
     }
     let requested = clusters.iter().map(|cluster| name(cluster).to_owned()).collect();
     let of_agent = clusters::reports(state_dir.as_deref(), requested, args.json).await.unwrap_or_else(|note| {

@@ -35,6 +35,8 @@ pub struct StopCheck {
     pub assumed_size: Option<usize>,
     /// Whether one of the reasons is that persistent subscriptions can skip their waiting messages.
     pub can_skip_messages: bool,
+    /// Whether one of the reasons is that the persistent subscriptions of the leader cannot be read.
+    pub lacks_subscriptions: bool,
     /// The subscriptions that have such messages.
     #[doc(hidden)]
     pub exposed_groups: Vec<String>,
@@ -53,14 +55,12 @@ pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -
     if !first.nodes.iter().any(NodeState::is_alive) {
         return rules::judge(name, &first, &[]);
     }
-    let target =
-        rules::find(name, &first).ok().filter(|node| node.presence == Presence::Up && poller.is_trusted(&node.name));
+    let found = rules::find(name, &first).ok();
+    let is_leader = found.as_ref().zip(first.leader()).is_some_and(|(node, leader)| node.member == leader.member);
+    let target = found.filter(|node| node.presence == Presence::Up && poller.is_trusted(&node.name));
     let target = target.and_then(|target| poller.nodes().into_iter().find(|node| node.name == target.name));
-    let is_leader = |node: &&Node| {
-        first.leader().zip(first.node(&node.name)).is_some_and(|(one, other)| one.member == other.member)
-    };
-    let leader = target.as_ref().filter(is_leader).filter(|_| checks_subscriptions);
-    let groups = OptionFuture::from(leader.map(|leader| Exposed::find(&inner.client, leader)));
+    let groups = (is_leader && checks_subscriptions).then(|| Exposed::find(&inner.client, target.as_ref()));
+    let groups = OptionFuture::from(groups);
     let (mut later, scavenge, exposed) =
         join3(further_rounds(inner, &mut poller), scavenge_note(inner, target.as_ref()), groups).await;
     // The last round follows the groups, which can take long to read.
@@ -71,9 +71,10 @@ pub(crate) async fn run(inner: &Inner, name: &str, checks_subscriptions: bool) -
         let sentences = exposed.sentences();
         // A single node can never stop, but its operator may restart its groups.
         check.can_skip_messages = !sentences.is_empty() && !check.is_final;
-        if check.is_final { &mut check.notes } else { &mut check.reasons }.extend(sentences);
+        check.lacks_subscriptions = exposed.failure.is_some() && !check.is_final;
         check.exposed_groups = exposed.names();
-        check.notes.extend(exposed.failure);
+        if check.is_final { &mut check.notes } else { &mut check.reasons }
+            .extend(sentences.into_iter().chain(exposed.failure));
     }
     check
 }

@@ -1,6 +1,5 @@
 //! `tidegate health --ok-to-stop`.
 
-use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
@@ -8,10 +7,10 @@ use tidegate::sinks::console::{Screen, escape};
 use tidegate::sources::kurrentdb::{KurrentDb, StopCheck};
 use tokio::time::{Instant, sleep};
 
+use super::memory::{Memory, StateLocation};
 use crate::args::HealthArgs;
 use crate::failure::Failure;
 use crate::report::print;
-use crate::run::requests::clusters::{self, NoData};
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -20,18 +19,20 @@ const PAUSE_FOR_CONSUMERS: Duration = Duration::from_secs(15);
 /// The time that `--wait` requires after such a refusal, or two scrapes if that is longer. The agent must read the drained group
 /// before the restart, or it would report the backlog as skipped.
 const QUIET: Duration = Duration::from_secs(30);
+const NO_MEMORY: &str = "Without the state of an agent, the check knows no earlier loss of events. After such a loss, do not \
+                         restart a node that may have the last copy.";
 
 pub(super) async fn run(
     cluster: &KurrentDb,
     node: &str,
-    state_dir: Option<&Path>,
+    state: StateLocation<'_>,
     args: &HealthArgs,
     screen: &Screen,
 ) -> Result<String, Failure> {
     // The text before `@` may be a password.
     let node = node.rsplit('@').next().unwrap_or(node);
     let quiet = QUIET.max(cluster.metrics_interval().unwrap_or_default().saturating_mul(2));
-    let once = || check_once(cluster, node, state_dir, args);
+    let once = || check_once(cluster, node, state, args);
     let mut check = repeat(once, args.wait.unwrap_or_default(), quiet, |line| {
         screen.print(line);
     })
@@ -41,6 +42,10 @@ pub(super) async fn run(
             "Let the consumers finish these messages, and then wait {} s. Or pass --ignore-subscriptions to accept the risk.",
             quiet.as_secs()
         ));
+    } else if check.lacks_subscriptions {
+        check.notes.push(
+            "Repeat the check once they can be read. Or pass --ignore-subscriptions to accept the risk.".to_owned(),
+        );
     }
     let text = if args.json {
         let StopCheck { reasons, notes, assumed_size, .. } = &check;
@@ -76,30 +81,50 @@ async fn repeat<F: Future<Output = StopCheck>>(
         if check.is_ok() || check.is_final || remaining.is_zero() {
             return check;
         }
-        report(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
-        sleep(remaining.min(if check.can_skip_messages { PAUSE_FOR_CONSUMERS } else { PAUSE })).await;
+        report(format!(
+            "Waiting ({} s): {}\n",
+            started.elapsed().as_secs(),
+            escape(&check.reasons.join(" ").replace('\n', " "))
+        ));
+        sleep(remaining.min(if check.can_skip_messages || check.lacks_subscriptions {
+            PAUSE_FOR_CONSUMERS
+        } else {
+            PAUSE
+        }))
+        .await;
     }
 }
 
-async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>, args: &HealthArgs) -> StopCheck {
-    let remembering = clusters::with_memory(state_dir, cluster).await;
-    if let Some(refusal) = remembering.as_ref().err().and_then(NoData::of_standby) {
+async fn check_once(cluster: &KurrentDb, node: &str, state: StateLocation<'_>, args: &HealthArgs) -> StopCheck {
+    let memory = Memory::of(cluster, state).await;
+    if let Memory::OnOtherAgent(refusal) = &memory {
         let mut check = StopCheck::default();
         check.reasons.push(format!("The check needs the history of the cluster, but {refusal}."));
         check.is_final = true;
         return check;
     }
-    let cluster = remembering.as_ref().unwrap_or(cluster);
+    let cluster = memory.cursor().into_iter().fold(cluster.clone(), KurrentDb::remembering);
     let mut check = if args.ignore_subscriptions {
         cluster.ok_to_stop_ignoring_subscriptions(node).await
     } else {
         cluster.ok_to_stop(node).await
     };
-    // Only the agent may remember a sign of missing nodes.
-    if remembering.is_err() && check.assumed_size.is_some() {
-        check.reasons.push("Without the agent, the cluster size is unknown; pass --expected-nodes.".to_owned());
+    match memory {
+        Memory::OfAgent(_) | Memory::OnOtherAgent(_) => {}
+        Memory::Saved { is_agent_stopped, .. } => {
+            // Only the agent may remember a recent sign of missing nodes.
+            if !is_agent_stopped && check.assumed_size.is_some() {
+                check.reasons.push("Without the agent, the cluster size is unknown; pass --expected-nodes.".to_owned());
+            }
+            check.notes.push(
+                "The agent does not respond, so the check uses the losses and members that it has saved.".to_owned(),
+            );
+        }
+        Memory::None => check.notes.push(NO_MEMORY.to_owned()),
+        Memory::Unreadable(reason) => {
+            check.reasons.push(format!("It is unknown whether the node has the last copy of lost events: {reason}."));
+        }
     }
-    check.notes.extend(remembering.err().map(|missing| missing.to_string()));
     check
 }
 
@@ -111,7 +136,7 @@ fn describe(node: &str, check: &StopCheck) -> String {
         format!("No, do not stop {node}.")
     };
     let lines = std::iter::once(&verdict).chain(&check.reasons).chain(&check.notes);
-    lines.map(|line| escape(line)).collect::<Vec<_>>().join("\n  ")
+    lines.flat_map(|text| text.lines()).map(escape).collect::<Vec<_>>().join("\n  ")
 }
 
 #[cfg(test)]

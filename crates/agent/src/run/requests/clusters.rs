@@ -7,13 +7,13 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::Cursor;
-use tidegate::event::Resource;
+use tidegate::event::{Cursor, Name, Resource};
 use tidegate::health::HealthReport;
 use tidegate::health::internal::Reader;
 use tidegate::router::{Handle, Snapshot};
 use tidegate::sinks::console::escape;
 use tidegate::source::Source as _;
+use tidegate::source::unnamed::{Fit, assign};
 use tidegate::sources::kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -30,6 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) enum Request {
     Reports { clusters: Vec<String>, json: bool },
     Cursor { source: String },
+    Cursors,
 }
 
 /// The reason why the data of an agent is unavailable, although that seems to run.
@@ -37,6 +38,10 @@ pub(crate) enum Request {
 pub(crate) struct NoData(String);
 
 impl NoData {
+    pub(crate) fn reason(&self) -> &str {
+        &self.0
+    }
+
     /// Returns the refusal of a standby, which names the active agent.
     pub(crate) fn of_standby(&self) -> Option<&str> {
         self.0.starts_with(IS_STANDBY).then_some(&self.0)
@@ -67,6 +72,7 @@ pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<
     let handle = handle.ok_or("the agent is not running")?;
     match request {
         Request::Cursor { source } => to_json(&handle.cursor(&source).await.map_err(|error| chain(&error))?),
+        Request::Cursors => to_json(&handle.cursors().await.map_err(|error| chain(&error))?),
         Request::Reports { clusters, json } => {
             let names: Vec<&str> = clusters.iter().map(String::as_str).collect();
             let reports = read_reports(handle, &names).await?;
@@ -124,8 +130,30 @@ pub(crate) async fn reports(
 
 /// Returns the cluster with the members that a running agent remembers.
 pub(crate) async fn with_memory(dir: Option<&Path>, cluster: &KurrentDb) -> Result<KurrentDb, NoData> {
+    Ok(cursor(dir, cluster).await?.into_iter().fold(cluster.clone(), KurrentDb::remembering))
+}
+
+/// Returns the running agent's cursor for a cluster.
+pub(crate) async fn cursor(dir: Option<&Path>, cluster: &KurrentDb) -> Result<Option<Cursor>, NoData> {
     let cursor: Option<Cursor> = send(dir, Request::Cursor { source: cluster.name().to_owned() }).await?;
-    Ok(cursor.into_iter().fold(cluster.clone(), KurrentDb::remembering))
+    match cluster.unnamed() {
+        // The file can have another order than the one that the agent has loaded.
+        Some(source) if cursor.as_ref().is_none_or(|cursor| source.fit(cursor) < Fit::Exact) => {
+            Ok(select(cluster, send(dir, Request::Cursors).await?))
+        }
+        _ => Ok(cursor),
+    }
+}
+
+/// Returns the cursor of a cluster among those of all sources.
+pub(crate) fn select(cluster: &KurrentDb, mut cursors: Vec<(Name, Cursor)>) -> Option<Cursor> {
+    let index = if let Some(source) = cluster.unnamed() {
+        let named: Vec<_> = cursors.iter().map(|(name, cursor)| (&**name, cursor)).collect();
+        assign(&[(cluster.name(), source)], &named).pop()?
+    } else {
+        cursors.iter().position(|(name, _)| **name == *cluster.name())
+    };
+    Some(cursors.swap_remove(index?).1)
 }
 
 async fn send<T: DeserializeOwned + Default>(dir: Option<&Path>, request: Request) -> Result<T, NoData> {

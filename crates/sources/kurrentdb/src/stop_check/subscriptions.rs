@@ -30,13 +30,15 @@ pub(super) struct Exposed {
 
 impl Exposed {
     /// Returns the groups that are exposed in two readings. A replay shows only in the details, so each group needs a request.
-    pub(super) async fn find(client: &NodeClient, leader: &Node) -> Self {
+    pub(super) async fn find(client: &NodeClient, leader: Option<&Node>) -> Self {
+        let failed = |reason: &str| Self {
+            failure: Some(unknown("the persistent subscriptions", &format!(": {reason}"))),
+            ..Self::default()
+        };
+        let Some(leader) = leader else { return failed("no configured or verified address leads to the leader") };
         let keys = match list(client, leader).await {
             Ok(keys) => keys,
-            Err(reason) => {
-                let failure = Some(unknown("the persistent subscriptions", &format!(": {reason}")));
-                return Self { failure, ..Self::default() };
-            }
+            Err(reason) => return failed(&reason),
         };
         let mut exposed = Self::default();
         exposed.read(keys, client, leader).await;
