@@ -19,6 +19,10 @@ const MAX_STEPS: usize = 3;
 const MAX_CODE_SPANS: usize = 20;
 const AUTHOR: usize = 100;
 const REMEDY: &str = "What to do";
+/// The length up to which a remedy with several lines may exceed the limit of a text.
+const STEPS: usize = 2_500;
+/// The room for the titles and the note on missing data that precede such a remedy.
+const BEFORE_STEPS: usize = IssueEvent::STALE_NOTE.len() + 60;
 const ESCALATION: &str = "Escalation";
 const ACKNOWLEDGE: &str = "To stop the escalation";
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
@@ -244,12 +248,16 @@ impl Message {
             title = if issue.is_closed() { "How it ended" } else { "Now" };
         }
         let room = self.room(format);
-        let for_remedy = format.remedy(remedy, room / 3).encode_utf16().count();
+        // A list without its last steps can be unsafe, so it takes the room of the cause.
+        let is_list = remedy.contains('\n');
+        let (share, longest) = if is_list { (room, format.text.max(STEPS)) } else { (room / 3, format.text) };
+        let before_list = if is_list { BEFORE_STEPS } else { 0 };
+        let for_remedy = format.remedy(remedy, share.min(longest)).encode_utf16().count() + before_list;
         self.add_text(title, format.cut(&issue.cause, format.text.min(room.saturating_sub(for_remedy))));
         if issue.stale && !issue.is_closed() {
             self.add_text("No recent data", IssueEvent::STALE_NOTE.to_owned());
         }
-        self.add_text(REMEDY, format.remedy(remedy, format.text.min(self.room(format))));
+        self.add_text(REMEDY, format.remedy(remedy, longest.min(self.room(format))));
         let shown = |reading: &Reading| {
             format!("• {}: {}", format.line(&reading.name, NAME), format.line(&figure::reading(reading), NAME))
         };

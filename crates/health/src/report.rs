@@ -154,7 +154,8 @@ impl HealthReport {
                 ""
             };
             writeln!(f, "  {severity}{state}: {}", line(summary))?;
-            for detail in cause.as_deref().into_iter().chain(remedy.as_deref()).filter(|_| number == 0 || *pending) {
+            let steps = remedy.iter().flat_map(|remedy| remedy.lines());
+            for detail in cause.as_deref().into_iter().chain(steps).filter(|_| number == 0 || *pending) {
                 writeln!(f, "    {}", line(detail))?;
             }
         }
@@ -233,7 +234,10 @@ impl fmt::Display for HealthReport {
         }
         if !advice.is_empty() {
             writeln!(f, "Advice:")?;
-            write_entries(f, advice)?;
+            for step in advice.iter().take(ENTRIES).flat_map(|advice| advice.lines()) {
+                writeln!(f, "  {}", line(step))?;
+            }
+            write_rest(f, advice.len())?;
         }
         let errors =
             cluster.nodes.iter().filter_map(|node| Some(format!("{}: {}", node.name.as_ref()?, node.error.as_ref()?)));

@@ -141,3 +141,13 @@ fn a_long_notification_keeps_its_first_and_last_line() {
     };
     assert!(plain.message.contains("Error: disk"), "{}", plain.message);
 }
+
+#[test]
+fn list_of_steps_takes_the_room_of_the_cause() {
+    let steps = "1. Copy the data.\n".repeat(95) + "2. Start the node.";
+    let issue = IssueEvent { cause: "x".repeat(5_000), remedy: steps.as_str().into(), ..issue_with("") };
+    for format in [Format::new(3_500).with_text(900), Format::new(2_500)] {
+        let message = Message::new(&issue.clone().into(), &format).expect("a message");
+        assert!(message.texts.iter().any(|part| part.text == steps), "{message:?}");
+    }
+}

@@ -62,16 +62,13 @@ impl Text {
         if issue.key.origin() == Origin::Own {
             self.field("cause", &issue.cause, out);
         } else {
-            // Alerts and groups have lists. The indentation keeps a line from passing for another event.
-            for (number, line) in issue.cause.lines().enumerate() {
-                self.field(if number == 0 { "cause" } else { "" }, line, out);
-            }
+            self.lines("cause", &issue.cause, out);
         }
         if issue.stale && !issue.is_closed() {
             self.field("stale", IssueEvent::STALE_NOTE, out);
         }
         if !issue.remedy.is_empty() && !issue.is_closed() && !issue.is_recovered() {
-            self.field("remedy", &issue.remedy, out);
+            self.lines("remedy", &issue.remedy, out);
         }
         if let Some(command) = issue.guide_command().filter(|_| !issue.is_closed()) {
             self.field("guide", &command, out);
@@ -168,6 +165,13 @@ impl Text {
         let faint = self.palette.faint();
         let width = FIELD - 4;
         let _ = write!(out, "    {faint}{label:width$}{faint:#}");
+    }
+
+    /// Writes a field that can be a list. The indentation keeps a line from passing for another event.
+    fn lines(self, label: &str, text: &str, out: &mut String) {
+        for (number, line) in text.lines().enumerate() {
+            self.field(if number == 0 { label } else { "" }, line, out);
+        }
     }
 
     /// Writes a label and a text, wrapped next to the label.

@@ -63,11 +63,12 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
     let links = command.into_iter().chain(links).collect::<Vec<_>>().join("\n");
     let acknowledgement = issue.acknowledgement().map(acknowledged_by).unwrap_or_default();
     let cause = cut(&issue.cause, CAUSE.saturating_sub(links.len() + acknowledgement.len()));
+    let what_to_do = if issue.remedy.contains('\n') { "What to do:\n" } else { "What to do: " };
     paragraphs([
         acknowledgement,
         cause,
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
-        if issue.is_recovered() { String::new() } else { titled("What to do: ", cut(&issue.remedy, REMEDY)) },
+        if issue.is_recovered() { String::new() } else { titled(what_to_do, cut(&issue.remedy, REMEDY)) },
         links,
         titled("Where: ", resource) + "Since: " + &issue.since_for_message(),
         titled("Measured:\n", measurements(issue)),

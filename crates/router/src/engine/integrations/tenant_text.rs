@@ -18,7 +18,7 @@ pub(super) fn remove_commands(delivery: &mut Delivery) {
     }
 }
 
-/// Splits a remedy after each full stop outside code, so that no part of a command remains.
+/// Splits a remedy after each line, and each full stop outside code, so that no part of a command remains.
 fn sentences(remedy: &str) -> Vec<String> {
     let mut sentences = Vec::new();
     let mut current = String::new();
@@ -27,9 +27,10 @@ fn sentences(remedy: &str) -> Vec<String> {
             current.extend(["`", span.text, "`"]);
             continue;
         }
-        for piece in span.text.split_inclusive(". ") {
+        for piece in span.text.split_inclusive('\n').flat_map(|line| line.split_inclusive(". ")) {
             current.push_str(piece);
-            if piece.ends_with(". ") {
+            let is_number = current.trim_end_matches(". ").parse::<u8>().is_ok();
+            if piece.ends_with('\n') || (piece.ends_with(". ") && !is_number) {
                 sentences.push(std::mem::take(&mut current));
             }
         }
@@ -41,4 +42,18 @@ fn sentences(remedy: &str) -> Vec<String> {
 fn has_command(text: &str) -> bool {
     let mut next_words = text.split("tidegate ").skip(1).filter_map(|rest| rest.split([' ', '`', '.']).next());
     next_words.any(|word| COMMANDS.contains(&word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_of_a_list_ends_a_sentence_and_its_number_does_not() {
+        let list = "1. Read it: `a. b`\n2. Copy it. Keep it.\nClose it: `tidegate close 1`";
+        assert_eq!(
+            sentences(list),
+            ["1. Read it: `a. b`\n", "2. Copy it. ", "Keep it.\n", "Close it: `tidegate close 1`"]
+        );
+    }
 }

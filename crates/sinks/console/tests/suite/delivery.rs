@@ -105,7 +105,8 @@ fn control_characters_of_events_are_escaped() {
     let text = memory.text();
     assert!(!text.contains(is_control), "{text:?}");
     assert!(!text.lines().any(|line| line.starts_with("2026 CLOSED")), "{text}");
-    assert_eq!(text.lines().count(), 8 + 3, "{text}");
+    // The remedy keeps its two lines.
+    assert_eq!(text.lines().count(), 9 + 3, "{text}");
 
     let (json_screen, memory) = screen();
     deliver(&Console::new(json_screen).with_json().with_colour(Colour::Always), &batch);

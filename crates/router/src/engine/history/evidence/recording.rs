@@ -11,8 +11,9 @@ use crate::Readings;
 
 /// The time before the issue that its charts show.
 const BEFORE: TimeDelta = TimeDelta::minutes(30);
-/// The characters that are saved of a summary or a remedy.
+/// The characters that are saved of a summary, and of a remedy. The latter has room for the plan of an outage.
 pub(super) const SUMMARY: usize = 500;
+const REMEDY: usize = 2_500;
 const POINTS: u32 = 300;
 /// Of more node changes, the first half and the latest ones stay.
 const CHANGES: usize = 60;
@@ -75,8 +76,8 @@ impl Recording {
         let summary = text::line(&event.summary, SUMMARY);
         if !has_same_wording(&summary, updates.last().map_or(opening, |last| &last.summary)) {
             // A part of a command can be a different command.
-            let remedy = text::cut_with_code(&event.remedy, SUMMARY, |_| None, |_| None);
-            updates.push(Update { at: event.at, summary, remedy: text::line(&remedy, SUMMARY) });
+            let remedy = text::cut_with_code(&event.remedy, REMEDY, |_| None, |_| None);
+            updates.push(Update { at: event.at, summary, remedy });
         }
     }
 
