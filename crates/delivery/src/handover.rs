@@ -114,7 +114,7 @@ impl Integration {
         let Some(group) = selection.and_then(|selection| self.group_key(&selection)) else {
             return Cow::Borrowed(issue);
         };
-        let facts = Facts::of_group(Some(Arc::new(Addressee::new(issue))), issue.facts.circumstances());
+        let facts = Facts::of_group(Some(Arc::new(Addressee::new(issue))), issue.facts.circumstances().clone());
         Cow::Owned(IssueEvent { key: group, facts, ..issue.clone() })
     }
 

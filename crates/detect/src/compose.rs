@@ -2,28 +2,30 @@
 //!
 //! The ledger keeps each issue as its detector has worded it, in a [`Report`]. Where the composed texts differ, the issue's record has both.
 //!
-//! A remedy passes these stages: the steps of its lenders, the safeguard, the commands of the platform, its episode, the form of the
+//! A remedy passes these stages: the plan of its cluster, the commands of the platform, its episode, the form of the
 //! `tidegate` commands, and the paths of a machine.
 
 mod report;
+pub(crate) mod troubles;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tidegate_event::internal::{
-    Circumstances, Comeback, Composed, Kind, NODE_AGENT_PART, NOT_MEASURED, RECOVERED, has_host_path, node_names,
-    with_nodes, without_host_paths,
+    Circumstances, Comeback, Composed, Kind, NODE_AGENT_PART, NOT_MEASURED, Precaution, RECOVERED, Sign, has_host_path,
+    node_names, with_hints, with_nodes, without_host_paths,
 };
-use tidegate_event::{ClusterState, EpisodeId, IssueEvent, IssueKey, Name, Origin, Stability};
+use tidegate_event::{ClusterState, EpisodeId, IssueKey, Name, Origin, Resource, Stability};
 
-pub(crate) use self::report::{Phase, Report, reported};
+pub(crate) use self::report::{Phase, Report, reported, saved_trouble};
+use self::troubles::{Neighbour, Neighbours};
 use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::kinds::title;
-use crate::kurrentdb::lenders::Lenders;
-use crate::kurrentdb::safeguard;
+use crate::kurrentdb::plan::{self, Scope};
 use crate::remedy::with_period;
 use crate::unstable::{GONE, UNSTABLE};
+use crate::{EventsLost, IssueDetails, PendingIssue};
 
 /// The command in a remedy that closes only its own episode. The ID of the issue would also close a later one.
 pub(crate) const CLOSE: &str = "`tidegate close EPISODE`";
@@ -45,22 +47,26 @@ pub(crate) struct Message {
     pub(crate) composed: Composed,
 }
 
+/// The remedy of an issue by the plan of its cluster.
+struct Advice {
+    remedy: Name,
+    circumstances: Circumstances,
+    /// The sentences about the causes that other issues have found, each with a leading space.
+    causes: String,
+}
+
 impl Composer {
-    /// Composes a message. `open`: the issues whose problem exists, one of which may explain this one.
+    /// Composes a message. `open`: the issues of its cluster whose troubles its plan may need.
     pub(crate) fn compose<'a>(
         &self,
         key: &IssueKey,
         episode: EpisodeId,
         report: &Report,
-        open: impl Iterator<Item = &'a IssueEvent>,
+        open: impl Iterator<Item = Neighbour<'a>>,
     ) -> Message {
-        let lenders = match report.phase {
-            Phase::Present | Phase::Stale(_) => Lenders::of(key, report.remedy(), self.cluster(key), open),
-            Phase::Recovered(_) | Phase::Gone(_) | Phase::Closed(_) => Lenders::default(),
-        };
-        let (remedy, circumstances) = self.present_or_sent_remedy(key, report, &lenders);
+        let Advice { remedy, circumstances, causes } = self.present_or_sent_advice(key, report, open);
         let remedy = self.with_invocation(key, with_episode(remedy, episode));
-        let notes = self.notes(key, report, &lenders);
+        let notes = self.notes(key, report, causes);
         let (summary, cause) = (summary(key, report), cause(report) + &notes);
         let notes = (!notes.is_empty()).then(|| notes.into());
         let composed = Composed { stability: report.stability, notes, circumstances, is_on_host: self.is_on_host(key) };
@@ -69,27 +75,30 @@ impl Composer {
         if has_host_paths { message.without_host_paths() } else { message }
     }
 
-    /// Returns the [safe remedy](Self::safe_remedy) and its circumstances. Until the cluster is known, those from before a restart stay.
-    fn present_or_sent_remedy(&self, key: &IssueKey, report: &Report, lenders: &Lenders<'_>) -> (Name, Circumstances) {
-        let state = self.cluster(key);
+    /// Returns the [advice](Self::advice). Until the cluster is known, the remedy from before a restart stays.
+    fn present_or_sent_advice<'a>(
+        &self,
+        key: &IssueKey,
+        report: &Report,
+        open: impl Iterator<Item = Neighbour<'a>>,
+    ) -> Advice {
+        let advice = self.advice(key, report, open);
+        let known = &report.circumstances;
         // A restored issue of a whole cluster has no nodes until its next finding.
         if let Some(sent) = &report.sent_remedies.with_remarks
-            && (state.is_none() || node_names(key).next().is_none())
+            && (self.cluster(key).is_none() || node_names(key).next().is_none())
         {
-            return (sent.clone(), report.circumstances);
+            return Advice { remedy: sent.clone(), circumstances: known.clone(), ..advice };
         }
-        let remedy = self.safe_remedy(key, report.remedy(), lenders);
-        let of_safeguard = state.map(|state| safeguard::circumstances(state, key, report.remedy(), &remedy));
-        let (is_outage, lenders) = (report.circumstances.is_outage, lenders.count());
-        let circumstances = Circumstances { is_outage, lenders, ..of_safeguard.unwrap_or_default() };
-        (remedy, circumstances.with_remarks_of(report.circumstances))
+        let circumstances = Circumstances { is_outage: known.is_outage, ..advice.circumstances.with_remarks_of(known) };
+        Advice { circumstances, ..advice }
     }
 
     /// Returns the sentences after the cause, each with a leading space.
-    fn notes(&self, key: &IssueKey, report: &Report, lenders: &Lenders<'_>) -> String {
+    fn notes(&self, key: &IssueKey, report: &Report, causes: String) -> String {
         let stability = if report.stability == Stability::Unstable { UNSTABLE } else { "" };
         match report.phase {
-            Phase::Present => lenders.causes() + &self.notes.of(key, self.cluster(key)) + stability,
+            Phase::Present => causes + &self.notes.of(key, self.cluster(key)) + stability,
             Phase::Gone(_) => GONE.to_owned(),
             Phase::Stale(_) | Phase::Recovered(_) | Phase::Closed(_) => String::new(),
         }
@@ -103,29 +112,77 @@ impl Composer {
         Kind::of(key).is_some() && self.platforms.measuring_pod(key.resource()).is_some()
     }
 
-    /// Returns the remedy to send instead of the detector's `own`: one that erases no events, with the cluster's commands.
-    fn safe_remedy(&self, key: &IssueKey, own: &Name, lenders: &Lenders<'_>) -> Name {
-        let own = lenders.remedy(key, own, &self.platforms);
-        let advice = self.cluster(key).and_then(|state| safeguard::for_issue(state, key, &own));
-        let remedy = advice.map_or(own, Name::from);
-        self.platforms.adapt(key, &remedy).unwrap_or(remedy)
+    /// Returns the remedy to send instead of the detector's: one that erases no events, with the cluster's commands.
+    fn advice<'a>(&self, key: &IssueKey, report: &Report, open: impl Iterator<Item = Neighbour<'a>>) -> Advice {
+        let unknown = ClusterState::default();
+        let cluster = self.cluster(key).unwrap_or(&unknown);
+        let mut advice =
+            Advice { remedy: report.remedy().clone(), circumstances: Circumstances::default(), causes: String::new() };
+        match report.trouble.as_ref().map(|trouble| &trouble.sign) {
+            _ if Kind::of(key).is_none() => {}
+            Some(Sign::Planned) => {
+                let is_loss = **key.kind() == *EventsLost::KIND;
+                let scope = if is_loss { Scope::of(cluster, key) } else { Scope::members(cluster) };
+                let plan = plan::without_troubles(cluster, &scope);
+                let known = || report.circumstances.clone();
+                advice.circumstances = self.cluster(key).map_or_else(known, |_| plan.circumstances());
+            }
+            _ if !troubles::reads_troubles(key, report) && !plan::has_other_bans(cluster, &unknown) => {}
+            _ => {
+                let (plan, own, others) = troubles::plan(cluster, key, report, open);
+                // The words of a wrapper or of the configuration stay as they are, unless the cluster needs other steps.
+                if !plan.equals(&plan::alone(&own)) || own.custom.is_none() {
+                    advice.remedy = plan.words_with(&|nodes, text| self.for_nodes(key, nodes, &others, text)).into();
+                }
+                (advice.circumstances, advice.causes) = (plan.circumstances(), others.causes(key, plan.is_whole));
+            }
+        }
+        advice.remedy = self.platforms.adapt(key, &advice.remedy).unwrap_or(advice.remedy);
+        advice
+    }
+
+    /// Returns the precautions in the plan of an issue.
+    pub(crate) fn precautions<'a>(
+        &self,
+        key: &IssueKey,
+        report: &Report,
+        open: impl Iterator<Item = Neighbour<'a>> + Clone,
+    ) -> BTreeSet<Precaution> {
+        let of = |report: &Report| self.advice(key, report, open.clone()).circumstances.precautions;
+        report.without_remarks().iter().chain([report]).flat_map(of).collect()
+    }
+
+    /// Returns a step of a plan with the commands for its own nodes, which need not be those of the issue.
+    fn for_nodes(&self, key: &IssueKey, nodes: &[Name], others: &Neighbours<'_>, step: String) -> String {
+        let own = |node: &Name| key.resource().node.as_ref().filter(|_| node_names(key).any(|name| name == node));
+        let named = |node: &Name| others.logged_name(node).or_else(|| own(node)).unwrap_or(node).clone();
+        let cluster = Resource { cluster: key.resource().cluster.clone(), ..Resource::new() };
+        let subject = match nodes {
+            [] => return step,
+            [node] if own(node).is_some() && others.logged_name(node).is_none() => return step,
+            [node] => IssueKey::new(crate::NodeFatal::KIND, cluster.with_node(named(node))),
+            _ => with_nodes(IssueKey::new(crate::NodeFatal::KIND, cluster), nodes.iter().map(named).collect()),
+        };
+        self.platforms.adapt(&subject, &step).map_or(step, |adapted| adapted.to_string())
     }
 
     /// Returns the remedy of a problem that has no issue yet. Without one from its detector, a built-in kind refers to its guide.
     pub(crate) fn pending_remedy<'a>(
         &self,
         key: &IssueKey,
-        own: Option<Name>,
-        open: impl Iterator<Item = &'a IssueEvent>,
+        pending: &PendingIssue,
+        open: impl Iterator<Item = Neighbour<'a>>,
     ) -> Option<Name> {
-        let own =
-            own.or_else(|| Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into()))?;
+        let guide = || Some(format!("If it lasts, follow `tidegate guide {}`.", Kind::of(key)?.name).into());
+        let details = IssueDetails::new(pending.severity, "").with_remedy(pending.remedy.clone().or_else(guide)?);
         // A pending problem of a whole cluster does not name its nodes, so it may be about any last copy.
         let copies =
             if key.resource().node.is_none() { self.cluster(key).map(ClusterState::last_copies) } else { None };
-        let key = with_nodes(key.clone(), copies.into_iter().flatten().cloned().collect());
-        let remedy = self
-            .with_invocation(&key, self.safe_remedy(&key, &own, &Lenders::of(&key, &own, self.cluster(&key), open)));
+        let stated = pending.trouble.iter().flat_map(|trouble| &trouble.nodes);
+        let key = with_nodes(key.clone(), copies.into_iter().flatten().chain(stated).cloned().collect());
+        let trouble = if pending.remedy.is_some() { pending.trouble.clone() } else { Some(Arc::default()) };
+        let key = with_hints(key, |hints| hints.trouble = trouble);
+        let remedy = self.with_invocation(&key, self.advice(&key, &Report::new(&key, details, false), open).remedy);
         Some(if self.is_on_host(&key) { without_host_paths(&remedy).into() } else { remedy })
     }
 
@@ -200,7 +257,6 @@ mod tests {
     use tidegate_event::{EpisodeId, EventLoss, NodeState, Resource, Severity};
 
     use super::*;
-    use crate::IssueDetails;
     use crate::invocation::Invocation;
     use crate::test_util::{at, node};
 
@@ -212,7 +268,9 @@ mod tests {
         state.losses = vec![loss];
         let composer = Composer { clusters: [(Some("orders".into()), Arc::new(state))].into(), ..Composer::default() };
         let outage = IssueKey::new("cluster-unavailable", Resource::new().with_cluster("orders"));
-        let remedy = composer.pending_remedy(&outage, Some("Start a.".into()), [].into_iter()).expect("a remedy");
+        let details = IssueDetails::new(Severity::Critical, "No leader").with_remedy("Start a.");
+        let pending = PendingIssue::of(outage.resource().clone(), details);
+        let remedy = composer.pending_remedy(&outage, &pending, [].into_iter()).expect("a remedy");
         assert!(remedy.starts_with("Disable the automatic restart of a,"), "{remedy}");
     }
 

@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::Trace;
+use tidegate_event::internal::{Trace, Trouble, with_hints};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, Signal};
 
 use crate::variation::Variation;
@@ -339,6 +339,14 @@ impl Finding {
     /// Creates a finding.
     pub fn new(key: IssueKey, condition: Condition, at: DateTime<Utc>) -> Self {
         Self { key, condition, at }
+    }
+
+    /// Adds the statement from which the remedy was written.
+    pub(crate) fn with_trouble(self, trouble: Option<Arc<Trouble>>) -> Self {
+        if trouble.is_none() {
+            return self;
+        }
+        Self { key: with_hints(self.key, |hints| hints.trouble = trouble), ..self }
     }
 
     /// Sets when the problem began, in milliseconds.

@@ -93,7 +93,9 @@ impl DiskFullSoon {
             ForecastChange::NoTrend => alert::no_trend(),
             ForecastChange::Cleared(estimate) => alert::cleared(&self.settings, estimate),
         };
-        findings.push(self.volumes.measured(&sample.resource, condition, is_within_limit, sample.at));
+        let trouble = self.settings.common.remedy.as_repair(&sample.resource, &condition);
+        let finding = self.volumes.measured(&sample.resource, condition, is_within_limit, sample.at);
+        findings.push(finding.with_trouble(trouble));
     }
 }
 

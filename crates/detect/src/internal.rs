@@ -39,8 +39,8 @@ pub use crate::variation::{Variation, issue_resources};
 use crate::{ClusterConsensus, Condition, ConsensusCheck, Finding};
 
 /// The advice for clusters in which the start of a node can erase events or end the writes.
-pub mod safeguard {
-    pub use crate::kurrentdb::safeguard::{for_copies, for_members, has_changed, leader_without_follower};
+pub mod plan {
+    pub use crate::kurrentdb::plan::{for_copies, for_members, has_other_bans, leader_without_follower};
 }
 
 /// The cause with which the issues of a cluster close when the source follows another one.

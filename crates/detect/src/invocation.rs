@@ -4,7 +4,7 @@ use tidegate_event::Name;
 use tidegate_event::internal::Pod;
 use tidegate_event::text::spans;
 
-use crate::remedy::{kubectl_arguments, shell_word, with_period};
+use crate::remedy::{kubectl_arguments, shell_word, with_note};
 
 /// The name of the program in the texts of detectors and sources.
 const PROGRAM: &str = "tidegate";
@@ -16,7 +16,7 @@ const WITH_FILE: [&str; 13] = [
 
 /// The starts of the commands that need a stopped agent, in whose pod no command can run.
 const WHILE_STOPPED: [&str; 3] = ["repair", "close --integration", "state import"];
-const OWN_POD: &str = " On Kubernetes, that command needs a pod of its own; see \"Kubernetes\" in the manual.";
+const OWN_POD: &str = "On Kubernetes, that command needs a pod of its own; see \"Kubernetes\" in the manual.";
 
 /// The words around a command that make it reach the agent: `sudo tidegate ack ID --config FILE`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl Invocation {
         });
         let mut adapted: String = parts.collect();
         if self.pod.is_some() && text.split("`tidegate ").skip(1).any(needs_stop) && !text.ends_with(OWN_POD) {
-            adapted = with_period(&adapted) + OWN_POD;
+            adapted = with_note(&adapted, OWN_POD);
         }
         (adapted != text).then_some(adapted)
     }
@@ -128,7 +128,7 @@ mod tests {
         for (pod, text, expected) in [
             ("shop/a-0", "`tidegate ack 1`", "`kubectl exec a-0 -n shop -- tidegate ack 1`".to_owned()),
             ("a;0", "`tidegate guide b`", "`kubectl exec 'a;0' -- tidegate guide b`".to_owned()),
-            ("a-0", "Run `tidegate repair`", format!("Run `tidegate repair`.{OWN_POD}")),
+            ("a-0", "Run `tidegate repair`", format!("Run `tidegate repair`. {OWN_POD}")),
         ] {
             let invocation = Invocation::default().with_pod(Some(pod.into()));
             assert_eq!(invocation.adapt(text).as_ref(), Some(&expected));

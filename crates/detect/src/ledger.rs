@@ -31,6 +31,7 @@ mod retired;
 mod tests;
 pub(crate) mod timers;
 mod updates;
+mod upgrade;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
@@ -47,7 +48,8 @@ const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
 /// - [`Cleared`](crate::Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
 ///   closes only after 15 minutes without the problem.
 /// - [`Unknown`](crate::Condition::Unknown) marks the issue as stale, at once. It stays open.
-/// - The issue of a node that is down contains the cause that the node has logged, and the remedy for that cause.
+/// - The issue of a node that is down contains the cause that the node has logged. The remedies that start nodes show one plan for
+///   their cluster.
 /// - An issue of a node that merges its index or scavenges mentions that, if the ledger [observes](Ledger::observe) the samples.
 /// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens or returns. The detector repeats its finding
 ///   in each round, so a fault that outlasts the outage opens its issue then.
@@ -238,7 +240,7 @@ impl Ledger {
                 entry.report.details.severity = severity;
                 self.update(key, Trigger::Urgent, now)
             }
-            Due::OtherLenders => self.update(key, Trigger::Ordinary, now),
+            Due::OtherPlan => self.update(key, Trigger::Ordinary, now),
             Due::Update => self.emit_pending(key, now),
         }
     }

@@ -1,14 +1,18 @@
 //! Remedies with commands that name the real node and subject.
 
+mod form;
+
 use std::fmt::Write as _;
+use std::sync::Arc;
 
 use foldhash::HashSet;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tidegate_event::fleet;
-use tidegate_event::internal::{Part, Pod};
+use tidegate_event::internal::{Part, Pod, Sign, Trouble};
 use tidegate_event::{Labels, Name, Resource, Sample};
 
-use crate::kinds::commands::RECOVERY;
+pub(crate) use self::form::{Form, MAX_UNNUMBERED, with_note};
+use crate::Condition;
 
 /// The metric that is 1 if a node is polled over TLS, and 0 otherwise.
 const TLS: &str = "kurrentdb.tls";
@@ -16,6 +20,9 @@ const TLS: &str = "kurrentdb.tls";
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 /// The most nodes without TLS that are remembered.
 const MAX_NODES: usize = fleet::MAX_NODES;
+
+/// The name in a text for a node whose log has none.
+pub(crate) const THE_NODE: &str = "the node";
 
 pub(crate) const NEW_LICENSE: &str =
     "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.";
@@ -64,6 +71,12 @@ impl From<Name> for Remedy {
 impl Remedy {
     pub(crate) fn command(write: WriteRemedy) -> Self {
         Self::Command { write, plain_nodes: HashSet::default() }
+    }
+
+    /// Returns the trouble of a finding whose built-in remedy starts no node, so that no ban removes it.
+    pub(crate) fn as_repair(&self, resource: &Resource, condition: &Condition) -> Option<Arc<Trouble>> {
+        let (Self::Command { .. }, Condition::Met(details)) = (self, condition) else { return None };
+        Some(Arc::new(Trouble::new(Sign::Running, resource.node.clone()).with_repair(details.remedy.clone())))
     }
 
     /// Returns the metric that [`observe`](Self::observe) reads.
@@ -126,9 +139,19 @@ impl<'a> Target<'a> {
         Self { resource, labels, scheme: if plain_nodes.contains(&node) { "http" } else { "https" } }
     }
 
+    /// Creates the target of a remedy without a URL.
+    pub(crate) fn of(resource: &'a Resource) -> Self {
+        Self { resource, labels: None, scheme: "https" }
+    }
+
+    /// Returns a trouble of the node.
+    pub(crate) fn trouble(&self, sign: Sign) -> Trouble {
+        Trouble::new(sign, [self.resource.node.clone().unwrap_or_else(|| THE_NODE.into())])
+    }
+
     /// Returns the node for a sentence: `node 10.0.0.1:2113`, or `the node` if it has no name.
     pub(crate) fn node(&self) -> String {
-        self.resource.node.as_ref().map_or_else(|| "the node".to_owned(), |node| format!("node {}", plain_name(node)))
+        self.resource.node.as_ref().map_or_else(|| THE_NODE.to_owned(), |node| format!("node {}", plain_name(node)))
     }
 
     /// Returns the entry for the node in `nodes` or `removed` of the source `agents`.
@@ -144,32 +167,44 @@ impl<'a> Target<'a> {
         if port.is_some() { self.post("/admin/scavenge") } else { "POST /admin/scavenge".to_owned() }
     }
 
-    /// Returns the sentence that follows each advice to restart the node. A restart can end the writes while another node has a fault.
+    /// Returns the step before each restart of the node. A restart can end the writes while another node has a fault.
     pub(crate) fn check_restart(&self) -> String {
-        format!("Before the restart, run `{}`.", self.stop_check())
+        format!("Check that {} may stop: `{}`", self.node(), self.stop_check())
+    }
+
+    /// Returns the step that follows [`check_restart`](Self::check_restart). That never approves a single node.
+    pub(crate) fn restart(&self) -> String {
+        format!("Restart {} only if the check approves, or if you accept the risk that it names.", self.node())
+    }
+
+    /// Returns the sentences for a node whose heap is full.
+    pub(crate) fn add_memory(&self) -> String {
+        format!("{}. {MORE_MEMORY} {}", self.check_restart(), self.restart())
     }
 
     /// Returns the sentences for a task of the leader that has failed for lack of memory. Each node can become the leader.
-    pub(crate) fn add_memory(&self) -> String {
+    pub(crate) fn add_memory_to_voters(&self) -> String {
         format!(
-            "The leader ran out of memory. Give each voting node more memory, or all nodes a higher heap limit if they have memory \
-             to spare. Before each restart, run `{}`, with the address of that node.",
+            "The leader ran out of memory. Before you restart a node, run `{}`, with its address, and read the risks that it names. Give each voting \
+             node more memory, or all nodes a higher heap limit if they have memory to spare.",
             self.stop_check()
         )
     }
 
-    /// Returns the sentences that end each advice to let the leader resign, or to restart all its groups. The check comes before
-    /// the request to `path`, because people run the commands in their order.
-    pub(crate) fn checked_reload(&self, path: &str) -> String {
+    /// Returns the step before each `reload` of the leader's groups, such as `A new leader`.
+    pub(crate) fn check_reload(&self, reload: &str) -> String {
         format!(
-            "That can skip waiting messages of persistent subscriptions, so first run `{}`, with the address of the current leader. \
-             If no messages are at risk, run `{}`.",
-            self.stop_check(),
-            self.post(path)
+            "{reload} can skip waiting subscription messages. Check whether any are at risk, with the address of the current leader: `{}`",
+            self.stop_check()
         )
     }
 
-    fn stop_check(&self) -> String {
+    /// Returns the step that follows [`check_reload`](Self::check_reload), and lets another node lead.
+    pub(crate) fn resign(&self) -> String {
+        format!("Only if no messages are at risk, let that leader resign: `{}`", self.post("/admin/node/resign"))
+    }
+
+    pub(crate) fn stop_check(&self) -> String {
         let cluster = self.resource.cluster.as_deref().map(|name| format!(" --cluster {}", shell_word(name)));
         let node = shell_word(self.resource.node.as_deref().unwrap_or("localhost:2113"));
         format!("tidegate health{} --ok-to-stop {node}", cluster.unwrap_or_default())
@@ -204,17 +239,6 @@ pub(crate) fn repair_replication(node: &str) -> String {
     format!(
         "Check the log of {node} for replication errors, and its disk and its network to the leader. Keep the other nodes \
          running until it has caught up. Leave the credentials as they are: a node receives a new password through replication."
-    )
-}
-
-/// Returns the repair of a damaged database. The other nodes must have its events before its files are moved.
-pub(crate) fn replace_data(target: &Target<'_>) -> String {
-    format!(
-        "Check the disk of {}: `sudo dmesg -T`. A restart repairs no chunk: the node can start and still fail its reads. Once \
-             `{}` approves, stop the node, move its data aside, and start it empty or restored. Otherwise, and for a single \
-             node, follow {RECOVERY}.",
-        target.node(),
-        target.stop_check()
     )
 }
 

@@ -110,6 +110,7 @@ impl Threshold {
             .with_list(&list::VOLUMES)
             .with_refinements(Refinements {
                 remedies: &[(INODE_USAGE, volume::free_inodes)],
+                is_repair: true,
                 without_room: Some(|target| volume::free_space(target, None)),
                 ..Refinements::default()
             })

@@ -1,7 +1,10 @@
 //! The present values of a detector, for the status page and the commands.
 
+use std::sync::Arc;
+
 use crate::IssueDetails;
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::Trouble;
 use tidegate_event::{Name, Reading, Resource, Severity};
 
 /// The present values of a [`Detector`](crate::Detector).
@@ -116,12 +119,21 @@ pub struct PendingIssue {
     pub cause: Option<String>,
     /// The recommended action.
     pub remedy: Option<Name>,
+    pub(crate) trouble: Option<Arc<Trouble>>,
 }
 
 impl PendingIssue {
     /// Creates a pending issue.
     pub fn new(resource: Resource, severity: Severity, summary: impl Into<String>) -> Self {
-        Self { resource, severity, summary: summary.into(), is_observation: false, cause: None, remedy: None }
+        Self {
+            resource,
+            severity,
+            summary: summary.into(),
+            is_observation: false,
+            cause: None,
+            remedy: None,
+            trouble: None,
+        }
     }
 
     /// Creates a pending issue with the texts that its issue would have.

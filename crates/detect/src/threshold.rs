@@ -260,7 +260,9 @@ impl Threshold {
         };
         let has_recovered = has_stayed_up || closes(figures.value, figures.close);
         let last_start = restarts.map(|restarts| sample.at.timestamp_millis() - to_ms(restarts.since_last));
-        findings.push(self.series.measured(resource, condition, has_recovered, sample.at).last_seen(last_start));
+        let trouble = self.refinements.is_repair.then(|| self.remedy.as_repair(resource, &condition)).flatten();
+        let finding = self.series.measured(resource, condition, has_recovered, sample.at);
+        findings.push(finding.last_seen(last_start).with_trouble(trouble));
     }
 
     fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, details: Option<&'a Details>) -> Figures<'a> {

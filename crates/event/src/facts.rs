@@ -7,19 +7,21 @@
 //! | [`Presentation`] | the lane and the links, for each delivery | no | no |
 //! | [`SteadyTimes`] | the ledger, once the machine's clock has been set | no | no |
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::addressee::Addressee;
-use crate::circumstances::Circumstances;
+use crate::circumstances::{Circumstances, Precaution};
 use crate::issue_json::is_default;
 use crate::onset::Onset;
 use crate::problem::WorstState;
 use crate::remarks::{PagerText, Remark};
 use crate::responses::{GivenFor, Responses};
 use crate::steady::SteadyTimes;
+use crate::trouble::Trouble;
 use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
@@ -77,6 +79,12 @@ pub struct Memo {
     /// The last remark of the detector.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remark: Option<Arc<Remark>>,
+    /// The last trouble that the detector has stated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trouble: Option<Arc<Trouble>>,
+    /// The precautions that its plan had at the upgrade from a version without plans. Its circumstances omit them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub inherited: BTreeSet<Precaution>,
     /// `None` if a pager reads the texts of the event, and they are new.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pager: Option<Arc<PagerText>>,
@@ -93,10 +101,12 @@ pub struct Memo {
 
 impl Memo {
     /// The start of each field in a record.
-    const FIELDS: [&str; 7] = [
+    const FIELDS: [&str; 9] = [
         r#""reported":"#,
         r#""onset":"#,
         r#""remark":"#,
+        r#""trouble":"#,
+        r#""inherited":"#,
         r#""pager":"#,
         r#""since_update_ms":"#,
         r#""given_for":"#,
@@ -110,7 +120,17 @@ impl Memo {
 
     /// Returns the part that is needed after the close, for a delivery.
     pub fn of_close(&self) -> Self {
-        let Self { pager, responses, reported: _, onset: _, remark: _, since_update_ms: _, given_for: _ } = self;
+        let Self {
+            pager,
+            responses,
+            reported: _,
+            onset: _,
+            remark: _,
+            trouble: _,
+            inherited: _,
+            since_update_ms: _,
+            given_for: _,
+        } = self;
         Self { pager: pager.clone(), responses: responses.clone(), ..Self::default() }
     }
 }
@@ -208,8 +228,8 @@ impl Facts {
         }
     }
 
-    pub fn circumstances(&self) -> Circumstances {
-        self.composed().circumstances
+    pub fn circumstances(&self) -> &Circumstances {
+        &self.composed().circumstances
     }
 
     /// Returns the worst state of an own issue that has recovered or closed.
@@ -282,6 +302,8 @@ mod tests {
             reported: Some(Arc::default()),
             onset: Some(Onset::BeforeFirstMeasurement),
             remark: Some(Arc::new(Remark { comeback: Comeback::IsBack, sentence: String::new(), remedy: None })),
+            trouble: Some(Arc::default()),
+            inherited: [Precaution::SafeOrder].into(),
             pager: Some(Arc::new(PagerText::of(&issue))),
             since_update_ms: Some(0),
             given_for: GivenFor::Issue,

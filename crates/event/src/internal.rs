@@ -4,7 +4,7 @@
 
 pub use crate::addressee::Addressee;
 pub use crate::alias::with_agent;
-pub use crate::circumstances::Circumstances;
+pub use crate::circumstances::{Circumstances, Precaution};
 pub use crate::cluster::Replication;
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::facts::{Composed, Escalation, Memo, Reported};
@@ -48,4 +48,5 @@ pub use crate::stated::{
 pub use crate::steady::{SteadyTimes, set_steady_times, steady_times};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 pub use crate::trace::{Resolution, Trace};
+pub use crate::trouble::{Sign, Trouble};
 pub use crate::wording::{has_same_counts, has_same_wording};

@@ -234,7 +234,7 @@ pub struct Kind {
     pub needs: &'static [Need],
     /// Data that replaces all of `needs`.
     pub fallback: Option<Need>,
-    /// The kinds whose open issues on the same node lend it their cause and their remedy.
+    /// The kinds whose open issues on the same node explain it. Its message quotes their causes.
     pub explained_by: &'static [&'static str],
     /// The kind whose open issue on the cluster keeps this one from opening.
     pub symptom_of: Option<&'static str>,

@@ -27,7 +27,7 @@ pub(crate) struct BeforeRemark {
 
 /// Gives an event the text that a pager has of it. The memo in a newer record replaces the result.
 pub(crate) fn convert_remarks(issue: &mut IssueEvent, before: Option<Box<BeforeRemark>>) {
-    let circumstances = issue.facts.circumstances();
+    let circumstances = issue.facts.circumstances().clone();
     if before.is_none() && circumstances == circumstances.without_remarks() {
         return;
     }
@@ -40,15 +40,9 @@ pub(crate) fn convert_remarks(issue: &mut IssueEvent, before: Option<Box<BeforeR
     text.summary.truncate(summary.len());
     let memo = issue.facts.memo_mut();
     memo.pager = Some(Arc::new(text));
+    // The details already have the sentence and the remedy of the comeback.
     memo.remark =
         circumstances.comeback.map(|comeback| Arc::new(Remark { comeback, sentence: String::new(), remedy: None }));
-}
-
-impl Remark {
-    /// Returns whether it is converted. The detector has then written its sentence and its remedy into the details.
-    pub fn is_in_details(&self) -> bool {
-        self.sentence.is_empty()
-    }
 }
 
 impl Memo {

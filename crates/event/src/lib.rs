@@ -89,6 +89,7 @@ mod stated;
 mod steady;
 mod supply;
 mod trace;
+mod trouble;
 mod views;
 mod wording;
 

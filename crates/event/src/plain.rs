@@ -82,7 +82,7 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
 
 fn plain_facts(full: &IssueEvent) -> Facts {
     let mut facts = Facts::new(Published {
-        composed: Composed { notes: None, ..*full.facts.composed() },
+        composed: Composed { notes: None, ..full.facts.composed().clone() },
         acknowledgement: full.acknowledgement().map(plain_acknowledgement).map(Arc::new),
         moved: full.is_moved(),
         ..Published::default()

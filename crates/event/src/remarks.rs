@@ -17,7 +17,7 @@ use crate::{IssueEvent, Name};
 pub struct Remark {
     /// The state of the node.
     pub comeback: Comeback,
-    /// The sentence after the cause, with a leading space; empty if it is [in the details](Self::is_in_details).
+    /// The sentence after the cause, with a leading space.
     pub sentence: String,
     /// The work that is left; `None` if the remedy stays.
     pub remedy: Option<Name>,
@@ -55,7 +55,7 @@ impl PagerText {
             summary: issue.summary.clone(),
             cause: issue.cause.clone(),
             remedy: issue.remedy.clone(),
-            circumstances: issue.facts.circumstances(),
+            circumstances: issue.facts.circumstances().clone(),
             remark_events: 0,
         })
     }

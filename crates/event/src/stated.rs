@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::problem::ProblemTimes;
 use crate::remarks::Remark;
+use crate::trouble::Trouble;
 use crate::{GroupContent, IssueKey, Labels, Name, Origin};
 
 /// The statements of a detector, a sender or a group about an issue. They are in the JSON form, and the `==` of a key ignores them.
@@ -72,6 +73,8 @@ pub struct Hints {
     pub is_outage: bool,
     /// Set if the node has joined the cluster again since it logged the problem.
     pub remark: Option<Arc<Remark>>,
+    /// The statement from which a built-in detector has written its remedy.
+    pub trouble: Option<Arc<Trouble>>,
 }
 
 /// Returns what a key states next to its identity.

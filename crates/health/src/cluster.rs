@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_detect::internal::{Impact, is_outage, safeguard};
+use tidegate_detect::internal::{Impact, is_outage, plan};
 use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, Coverage, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
 
@@ -174,8 +174,8 @@ impl<'a> Reader<'a> {
         problems.sort_by_key(|problem| problem.recovered);
         observations.truncate(MAX_ISSUES);
         let figures = handle.readings().figures(cluster.name.as_ref(), now);
-        let safeguard = cluster.state.as_deref().and_then(safeguard::for_members);
-        let advice = safeguard.into_iter().chain(advice::list(&figures, &projections, now)).collect();
+        let of_plan = cluster.state.as_deref().and_then(plan::for_members);
+        let advice = of_plan.into_iter().chain(advice::list(&figures, &projections, now)).collect();
         Details {
             verdict,
             cluster,

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{Upgrade, client};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn crash_keeps_its_incidents_and_a_lost_leader_does_not_repeat_it() {
+async fn crash_keeps_its_incidents_and_an_outage_adds_only_the_safe_order() {
     let upgrade = Upgrade::from_commit("4b2bde96").await;
     let received = std::fs::read_to_string(upgrade.site.path("received.jsonl")).expect("readable");
     let before: Vec<Value> = received.lines().map(|line| line.parse().expect("JSON")).collect();
@@ -27,8 +27,12 @@ async fn crash_keeps_its_incidents_and_a_lost_leader_does_not_repeat_it() {
     upgrade.cluster.advance(Duration::from_secs(20));
     let has_no_leader = async || client::get(&address, "/api/v1/issues").await.body.contains("cluster has no leader");
     upgrade.wait_until(has_no_leader).await;
+    upgrade.wait_until(async || crashes().len() >= 4).await;
     agent.stop().await;
     let incident = |event: &Value| format!("{} {}", event["routing_key"], event["dedup_key"]);
     let incidents = |events: &[Value]| events.iter().map(incident).collect::<BTreeSet<_>>();
-    assert_eq!((crashes().len(), incidents(&crashes())), (2, incidents(&before)), "{:#?}", crashes());
+    assert_eq!((crashes().len(), incidents(&crashes())), (4, incidents(&before)), "{:#?}", crashes());
+    for edit in crashes()[2..].iter().map(Value::to_string) {
+        assert!(edit.contains("Stop any node that is empty") && !edit.contains("the cluster has"), "{edit}");
+    }
 }

@@ -235,7 +235,7 @@ fn channel_of_a_group_is_that_of_its_addressee_with_the_labels_of_the_group() {
     let member = alert(Severity::Error, &[("team", "DB"), ("site", "eu")]);
     let content = GroupContent::new(Labels::from_iter([("site", "eu")]), 2, Vec::new());
     let key = IssueKey::new(Origin::GROUP_KIND, Resource::new()).with_labels(Labels::from_iter([("site", "eu")]));
-    let facts = Facts::of_group(Some(Arc::new(Addressee::new(&member))), member.facts.circumstances());
+    let facts = Facts::of_group(Some(Arc::new(Addressee::new(&member))), member.facts.circumstances().clone());
     let keys = "channel = '{{ kind }}-{{ labels.team | lower }}-{{ group_labels.site }}'\nclass = '{{ kind }}{{ labels.team }}'";
     let fields = fields(keys, IssueEvent { key: key.with_group(content), facts, ..member });
     assert_eq!([fields.text("channel"), fields.text("class")], [Some("Slow-db-eu"), Some(Origin::GROUP_KIND)]);

@@ -19,7 +19,7 @@ const RISE_INTERVAL: Duration = Duration::from_mins(1);
 const FIRST_CORRECTION: Duration = Duration::from_mins(1);
 
 /// The present state of an issue or a group.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) enum Situation {
     /// It has members that are not held.
     Open {
@@ -92,35 +92,35 @@ impl Limits {
 
 /// Returns the next delivery, if the situation stays as it is.
 pub(super) fn decide(
-    received: Option<Received>,
-    situation: Situation,
+    received: Option<&Received>,
+    situation: &Situation,
     timing: &Timing,
     limits: Limits,
     now: DateTime<Utc>,
 ) -> Option<Decision> {
     let due = |purpose, at| Some(Decision { purpose, at });
     match (received, situation) {
-        (None, Situation::Held { .. }) => None,
-        (Some(received), Situation::Held { acknowledgement, mute }) => {
+        (None, &Situation::Held { .. }) => None,
+        (Some(received), &Situation::Held { acknowledgement, mute }) => {
             let is_acknowledged = acknowledgement.is_some() && acknowledgement != received.acknowledgement;
             // A pager whose alert may be closed would page.
             let is_due = (is_acknowledged || mute != received.mute) && received.severity.is_some();
             due(Purpose::ShowResponse, is_due.then_some(now)?)
         }
-        (None, Situation::Open { first_due, .. }) if timing.escalate_after.is_zero() => due(Purpose::Open, first_due),
-        (None, Situation::Open { first_due, .. }) => due(Purpose::Escalate, first_due),
-        (None, Situation::Ended(_)) => due(Purpose::Close, now),
-        (Some(_), Situation::Ended(at)) => due(Purpose::Close, close_due(at, timing, now)),
+        (None, &Situation::Open { first_due, .. }) if timing.escalate_after.is_zero() => due(Purpose::Open, first_due),
+        (None, &Situation::Open { first_due, .. }) => due(Purpose::Escalate, first_due),
+        (None, &Situation::Ended(_)) => due(Purpose::Close, now),
+        (Some(_), &Situation::Ended(at)) => due(Purpose::Close, close_due(at, timing, now)),
         // The severity has fallen again after a failed request, so the retry would list the members without a notification.
-        (Some(received), Situation::Open { severity, news: Some(news), .. })
+        (Some(received), &Situation::Open { severity, news: Some(news), .. })
             if received.severity.is_none() && severity <= received.last_severity =>
         {
             due(announce(news, received, timing, limits, now).purpose, now)
         }
-        (Some(received), Situation::Open { severity, .. }) if Some(severity) > received.severity => {
+        (Some(received), &Situation::Open { severity, .. }) if Some(severity) > received.severity => {
             due(Purpose::RaiseSeverity, now)
         }
-        (Some(received), Situation::Open { news: Some(news), acknowledgement, .. }) => {
+        (Some(received), &Situation::Open { news: Some(news), acknowledgement, .. }) => {
             let Decision { purpose, at } = announce(news, received, timing, limits, now);
             // An edit would list the member, and then it would not be new any more.
             let at = if acknowledgement == received.acknowledgement { at } else { now };
@@ -131,22 +131,22 @@ pub(super) fn decide(
             }
         }
         // Any event would end the acknowledgement at a pager, which pages. That waits until the problem returns.
-        (Some(received), Situation::Open { needs_attention: false, acknowledgement: None, .. })
+        (Some(received), &Situation::Open { needs_attention: false, acknowledgement: None, .. })
             if received.acknowledgement.is_some() =>
         {
             None
         }
         // Its last message shows a recovery, such as a replay, and the problem has returned.
-        (Some(received), Situation::Open { needs_attention: true, .. })
+        (Some(received), &Situation::Open { needs_attention: true, .. })
             if received.is_recovered && !limits.can_edit =>
         {
             due(Purpose::Remind, now)
         }
         (
             Some(received),
-            Situation::Open { news: None, has_changed, acknowledgement, is_recovered, circumstances, .. },
+            &Situation::Open { news: None, has_changed, acknowledgement, is_recovered, ref circumstances, .. },
         ) => {
-            let former = received.circumstances;
+            let former = &received.circumstances;
             let has_news =
                 if limits.keeps_alerts { circumstances.has_news_since(former) } else { circumstances != former };
             let is_true = is_recovered == received.is_recovered && !has_news;
@@ -164,7 +164,7 @@ pub(super) fn decide(
 }
 
 /// Returns the message about a change of the members.
-fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
+fn announce(news: News, received: &Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
     let next_rise = received.raised_at.map_or(now, |at| after(at, RISE_INTERVAL, now));
     let News::Member { is_critical, deadline, .. } = news else {
         return Decision { purpose: Purpose::RaiseMember, at: next_rise };
@@ -179,7 +179,7 @@ fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now
 }
 
 /// Returns when an edit corrects the count of a digest. Its new members are still announced at their time.
-fn correction_due(news: News, received: Received, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+fn correction_due(news: News, received: &Received, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
     let News::Member { is_miscounted: true, .. } = news else { return None };
     let waited = (received.at - received.notified_at).to_std().unwrap_or_default();
     Some(after(received.at, waited.saturating_add(FIRST_CORRECTION), now))
@@ -187,8 +187,8 @@ fn correction_due(news: News, received: Received, now: DateTime<Utc>) -> Option<
 
 /// Returns when the next reminder is due; `None` if there is none. The end of an acknowledgement causes one at once.
 pub(super) fn reminder_due(
-    received: Received,
-    situation: Situation,
+    received: &Received,
+    situation: &Situation,
     timing: &Timing,
     now: DateTime<Utc>,
 ) -> Option<DateTime<Utc>> {

@@ -64,7 +64,7 @@ impl Members {
 
     /// Returns the circumstances that a message about the firing members describes.
     pub(super) fn circumstances(&self) -> Circumstances {
-        self.circumstances.values().copied().fold(Circumstances::default(), Circumstances::or)
+        self.circumstances.values().fold(Circumstances::default(), Circumstances::or)
     }
 
     pub(super) fn need_attention(&self) -> bool {
@@ -103,7 +103,7 @@ impl Members {
         self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
         self.unattended += usize::from(needs_attention(issue) && !placement.is_deselected);
         let circumstances = issue.facts.circumstances();
-        self.circumstances.extend((!circumstances.is_usual()).then(|| (issue.key.clone(), circumstances)));
+        self.circumstances.extend((!circumstances.is_usual()).then(|| (issue.key.clone(), circumstances.clone())));
         self.labels.add(&issue.label_view());
         self.annotations.add(issue.key.annotations());
         if let Some(deadline) = placement.deadline {

@@ -90,7 +90,7 @@ impl Thread for Single {
                     has_changed: has_changed(issue, progress),
                     acknowledgement,
                     is_recovered: issue.is_recovered(),
-                    circumstances: issue.facts.circumstances(),
+                    circumstances: issue.facts.circumstances().clone(),
                     needs_attention: needs_attention(issue) && !self.placement.is_deselected,
                 }
             }

@@ -69,7 +69,7 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
     let situation = thread.situation(outbox, now);
     let timing = thread.timing();
     let is_group = thread.last().is_some_and(|last| last.key.group().is_some());
-    let mut decision = decide(received, situation, &timing, Limits::of(outbox, &timing, is_group), now);
+    let mut decision = decide(received.as_ref(), &situation, &timing, Limits::of(outbox, &timing, is_group), now);
     if let Some(decision) = decision.as_mut().filter(|decision| is_last_chance(decision.purpose, thread, outbox)) {
         decision.at = decision.at.min(now);
     }
@@ -80,7 +80,7 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
     match thread.send(due, outbox, now) {
         Sending::DecideAgain => advance(thread, outbox, now),
         // An edit that waits for a retry becomes the reminder when that is due.
-        Sending::Planned if due.purpose == Purpose::Edit => reminder_due(received?, situation, &timing, now),
+        Sending::Planned if due.purpose == Purpose::Edit => reminder_due(&received?, &situation, &timing, now),
         Sending::Planned => None,
     }
 }

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use tidegate_event::internal::{Circumstances, Composed, Kind, Remark, Reported, Stated, hints, stated};
+use tidegate_event::internal::{Circumstances, Composed, Kind, Remark, Reported, Sign, Stated, Trouble, hints, stated};
 use tidegate_event::{IssueEvent, IssueKey, Name, Stability};
 
-use super::Message;
+use super::{Message, troubles};
 use crate::IssueDetails;
+use crate::kurrentdb::log::former;
+use crate::kurrentdb::plan;
 use crate::unstable::{GONE, UNSTABLE};
 
 /// The last statement of a detector about an issue.
@@ -19,6 +21,8 @@ pub(crate) struct Report {
     pub(crate) stability: Stability,
     pub(crate) circumstances: Circumstances,
     pub(crate) remark: Option<Arc<Remark>>,
+    /// The statement from which the detector has written its remedy.
+    pub(crate) trouble: Option<Arc<Trouble>>,
     pub(crate) sent_remedies: SentRemedies,
 }
 
@@ -46,6 +50,11 @@ pub(crate) enum Phase {
 }
 
 impl Phase {
+    /// Returns whether the problem exists, as far as is known.
+    pub(crate) fn has_problem(&self) -> bool {
+        matches!(self, Self::Present | Self::Stale(_))
+    }
+
     /// Restores the phase of an event whose detector has reported these `details`.
     fn of(issue: &IssueEvent, details: &IssueDetails) -> Self {
         // A detector can also describe a normal value in its details. The cause is then its own.
@@ -73,6 +82,7 @@ impl Report {
             stability,
             circumstances: Circumstances { is_outage, comeback, ..Circumstances::default() },
             remark,
+            trouble: troubles::of_finding(key),
             sent_remedies: SentRemedies::default(),
         }
     }
@@ -81,10 +91,19 @@ impl Report {
     pub(crate) fn of(issue: &IssueEvent) -> Self {
         let details = reported(issue);
         let phase = Phase::of(issue, &details);
-        let Composed { stability, circumstances, .. } = *issue.facts.composed();
+        let Composed { stability, circumstances, .. } = issue.facts.composed().clone();
+        let trouble = saved_trouble(issue).or_else(|| troubles::of_kind(&issue.key));
         let (stated, remark) = (stated(&issue.key).clone(), issue.facts.memo().remark.clone());
-        let mut report =
-            Self { details, phase, stated, stability, circumstances, remark, sent_remedies: SentRemedies::default() };
+        let mut report = Self {
+            details,
+            phase,
+            stated,
+            stability,
+            circumstances,
+            remark,
+            trouble,
+            sent_remedies: SentRemedies::default(),
+        };
         let for_pager = issue.facts.memo().pager.as_ref().map_or(&issue.remedy, |text| &text.remedy);
         report.sent_remedies = SentRemedies {
             with_remarks: (*report.remedy() != issue.remedy).then(|| issue.remedy.clone()),
@@ -103,7 +122,7 @@ impl Report {
         let has_same_remedy = self.remedy() == before.remedy();
         let SentRemedies { with_remarks, without_remarks } = before.sent_remedies;
         if has_same_remedy && with_remarks.is_some() {
-            self.circumstances = before.circumstances.with_remarks_of(self.circumstances);
+            self.circumstances = before.circumstances.with_remarks_of(&self.circumstances);
             self.sent_remedies.with_remarks = with_remarks;
         }
         if self.details.remedy == before.details.remedy {
@@ -111,10 +130,27 @@ impl Report {
         }
     }
 
+    pub(crate) fn has_sign(&self, sign: &Sign) -> bool {
+        self.trouble.as_ref().is_some_and(|trouble| trouble.sign == *sign)
+    }
+
+    /// Records that the node of a truncation has deleted its events, so that a copy would save nothing.
+    pub(crate) fn end_truncation(&mut self) {
+        let Some(before) = self.trouble.clone().filter(|trouble| trouble.sign == Sign::Truncation) else { return };
+        let after = Trouble { sign: Sign::Truncated, ..Trouble::clone(&before) };
+        self.details.remedy = self.details.remedy.replace(&*plan::remedy(&before), &plan::remedy(&after)).into();
+        self.trouble = Some(Arc::new(after));
+    }
+
     /// Returns the report with the remarks of a later one.
     pub(crate) fn with_remarks_of(self, later: &Self) -> Self {
-        let circumstances = self.circumstances.with_remarks_of(later.circumstances);
-        Self { circumstances, remark: later.remark.clone(), sent_remedies: later.sent_remedies.clone(), ..self }
+        let circumstances = self.circumstances.with_remarks_of(&later.circumstances);
+        let mut report =
+            Self { circumstances, remark: later.remark.clone(), sent_remedies: later.sent_remedies.clone(), ..self };
+        if later.has_sign(&Sign::Truncated) {
+            report.end_truncation();
+        }
+        report
     }
 
     /// Returns the report from which a pager's text is composed; `None` if it has no remarks.
@@ -160,12 +196,25 @@ pub(crate) fn reported(issue: &IssueEvent) -> IssueDetails {
         severity: issue.severity,
         summary: summary.unwrap_or_else(|| issue.summary.clone()),
         cause: cause.unwrap_or_else(|| without_notes(issue).to_owned()),
-        remedy: remedy.unwrap_or_else(|| without_former_advice(issue)),
+        remedy: match converted_trouble(issue) {
+            Some(trouble) => plan::remedy(&trouble),
+            None => remedy.unwrap_or_else(|| without_former_advice(issue)),
+        },
         evidence: issue.evidence.clone(),
     }
 }
 
-/// Returns the remedy of a restored event. If an earlier version has replaced it by its safeguard, the detector's own is lost.
+/// Returns the trouble that the detector of an issue has stated.
+pub(crate) fn saved_trouble(issue: &IssueEvent) -> Option<Arc<Trouble>> {
+    issue.facts.memo().trouble.clone().or_else(|| converted_trouble(issue).map(Arc::new))
+}
+
+fn converted_trouble(issue: &IssueEvent) -> Option<Trouble> {
+    let memo = Some(issue.facts.memo()).filter(|memo| memo.trouble.is_none())?;
+    former::trouble(&issue.key, memo.reported.as_ref().and_then(|it| it.remedy.as_ref()).unwrap_or(&issue.remedy))
+}
+
+/// Returns the remedy of a restored event. If an earlier version has replaced it by its advice against a loss, the detector's own is lost.
 fn without_former_advice(issue: &IssueEvent) -> Name {
     let is_replaced = |kind: &&Kind| !kind.is_permanent && issue.remedy.contains("Recover a cluster\" in the manual");
     let guide = |kind: &Kind| format!("Follow `tidegate guide {}`.", kind.name).into();

@@ -11,7 +11,7 @@ use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Resource, Sample};
 use super::payloads::Deployment;
 use super::pods;
 use crate::invocation::Invocation;
-use crate::remedy::{shell_word, with_period};
+use crate::remedy::{shell_word, with_note};
 
 /// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
 pub(crate) const ERRORS: &str =
@@ -100,7 +100,7 @@ impl Platforms {
                 // Often only root and the agent can read the file.
                 (format!("`sudo curl --cacert {}", shell_word(file)), "Run curl on the agent's machine.")
             };
-            text = format!("{} {note}", with_period(&text.replace(CURL, &format!("{curl} -u admin"))));
+            text = with_note(&text.replace(CURL, &format!("{curl} -u admin")), note);
         }
         if platform.deployment.uses_token {
             text = text.replace(" -u admin -f", " --oauth2-bearer \"$ADMIN_TOKEN\" -f");
@@ -206,7 +206,7 @@ mod tests {
         assert_eq!(adapted("kubernetes", &[], "a;b-0:2113", STATUS), "`kubectl describe pod 'a;b-0'`");
         assert_eq!(
             adapted("kubernetes", &[], "10.0.0.1:2113", START),
-            "Kubernetes does so; follow it with `kubectl get pod POD --watch`"
+            "once you release the pod, Kubernetes does so. Watch it with `kubectl get pod POD --watch`"
         );
     }
 }

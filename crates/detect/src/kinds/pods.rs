@@ -25,7 +25,7 @@ pub(super) fn commands(issue: &IssueKey) -> [String; 3] {
     [
         format!("`{log}"),
         format!("`kubectl describe pod {all}`"),
-        format!("Kubernetes does so; follow it with `kubectl get pod {all}{watch}`"),
+        format!("once you release the pod, Kubernetes does so. Watch it with `kubectl get pod {all}{watch}`"),
     ]
 }
 

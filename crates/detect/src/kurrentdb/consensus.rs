@@ -16,10 +16,11 @@ use crate::kurrentdb::cluster::{derive_state, samples};
 use crate::resources::{Resources, State as _, Tracked, join_progress, split_progress};
 use crate::sequence::Span;
 use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
-use alert::Alerts;
+use alert::{Alert, Alerts};
 pub use builder::ClusterConsensusBuilder;
 pub use check::ConsensusCheck;
 use commits::Commits;
+pub(crate) use fault::{CHECK_MEMBERS, SET_SIZE, is_silent};
 use fault::{ClusterFault, NodeFault};
 use history::{Assessment, History};
 pub use impact::Impact;
@@ -28,7 +29,7 @@ pub(crate) use node_faults::is_member;
 pub use setup::SetupWarning;
 use streak::Streak;
 use timing::Timing;
-pub(crate) use words::list;
+pub(crate) use words::{list, machines};
 
 mod alert;
 mod availability;
@@ -127,7 +128,7 @@ struct Opening {
 
 /// The result of a round for a node or a cluster.
 enum SubjectHealth {
-    Bad(IssueDetails),
+    Bad(Alert),
     /// There is no fault, with the observation as a sentence.
     Good(String),
 }
@@ -198,12 +199,14 @@ impl ClusterConsensus {
             );
         }
         for (subject, verdict) in self.verdicts(cluster, check, &round.state) {
+            let trouble =
+                if let SubjectHealth::Bad(alert) = &verdict { Some(Arc::clone(&alert.trouble)) } else { None };
             let condition = match verdict {
-                SubjectHealth::Bad(details) => {
+                SubjectHealth::Bad(alert) => {
                     let opening = self.opening(&subject, &assessed, &round.state);
-                    let is_open = self.add_bad(&subject, &details, at, opening, cadence);
+                    let is_open = self.add_bad(&subject, &alert, at, opening, cadence);
                     let is_held = assessed.is_converging && opening.may_converge;
-                    (is_open && !is_held).then_some(Condition::Met(details))
+                    (is_open && !is_held).then_some(Condition::Met(alert.details))
                 }
                 SubjectHealth::Good(cause) if self.add_good(&subject, at, timing) => {
                     Some(Condition::Cleared { cause, evidence: check.evidence() })
@@ -217,9 +220,8 @@ impl ClusterConsensus {
                 }
             };
             let began_at = self.subjects.get(&subject).and_then(Tracked::began_at);
-            findings.extend(
-                condition.map(|condition| Finding::new(self.key(subject, check), condition, at).since(began_at)),
-            );
+            let finding = |condition| Finding::new(self.key(subject, check), condition, at).since(began_at);
+            findings.extend(condition.map(|condition| finding(condition).with_trouble(trouble)));
         }
     }
 
@@ -318,7 +320,7 @@ impl ClusterConsensus {
                 SubjectHealth::Bad(alerts.of_node(node, fault))
             }
             _ => match alerts.of_cluster() {
-                Some(details) if is_open || !has_missing => SubjectHealth::Bad(details),
+                Some(alert) if is_open || !has_missing => SubjectHealth::Bad(alert),
                 _ => SubjectHealth::Good(check.cause()),
             },
         };
@@ -337,7 +339,10 @@ impl ClusterConsensus {
     ) -> Option<(Resource, SubjectHealth)> {
         let subject = warning.resource(cluster);
         let verdict = match warning.details(cluster, state) {
-            Some(details) => SubjectHealth::Bad(IssueDetails { severity: self.severity(&subject), ..details }),
+            Some(details) => {
+                let details = IssueDetails { severity: self.severity(&subject), ..details };
+                SubjectHealth::Bad(Alert { trouble: Arc::new(warning.trouble(state, &details.remedy)), details })
+            }
             None => self.subjects.get(&subject).map(|_| SubjectHealth::Good(warning.recovery(state)))?,
         };
         Some((subject, verdict))
@@ -352,7 +357,7 @@ impl ClusterConsensus {
     fn add_bad(
         &mut self,
         subject: &Resource,
-        details: &IssueDetails,
+        alert: &Alert,
         at: DateTime<Utc>,
         opening: Opening,
         cadence: Cadence,
@@ -362,11 +367,11 @@ impl ClusterConsensus {
             // A subject exists only during a fault, which is too short to learn the interval.
             tracked.cadence = cadence;
             tracked.clear_unknown();
-            tracked.state.details = Some(Box::new(details.clone()));
+            tracked.state.alert = Some(Box::new(alert.clone()));
             tracked.state.is_brief =
                 opening.may_converge && !opening.is_proven && tracked.state.lasted(times.at) < BRIEF;
             if tracked.state.add_bad(times.at, opening.span) && opening.is_allowed && !tracked.is_open() {
-                tracked.open(times.at - tracked.state.lasted(times.at).max(alert::waited(details)));
+                tracked.open(times.at - tracked.state.lasted(times.at).max(alert::waited(&alert.details)));
             }
             Some(tracked.is_open())
         });
@@ -447,9 +452,11 @@ impl Detector for ClusterConsensus {
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         let pending = |subject: &Resource, summary| PendingIssue::new(subject.clone(), self.severity(subject), summary);
         let faults = self.subjects.without_issue(cluster).filter_map(|(subject, streak)| {
+            let Alert { details, trouble } = streak.alert.as_deref()?.clone();
             Some(PendingIssue {
                 is_observation: streak.is_brief,
-                ..PendingIssue::of(subject.clone(), streak.details.as_deref()?.clone())
+                trouble: Some(trouble),
+                ..PendingIssue::of(subject.clone(), details)
             })
         });
         let stalls = self.clusters.without_issue(cluster).flat_map(|(_, history)| &history.stalls);

@@ -9,7 +9,8 @@ use tidegate_event::{
 use crate::figure::capitalized;
 use crate::kinds::commands::RECOVERY;
 use crate::kurrentdb::consensus::list;
-use crate::kurrentdb::safeguard::{for_lone_leader, keep_copies};
+use crate::kurrentdb::plan::{self, Scope};
+use crate::remedy::Form;
 use crate::{ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails};
 
 /// The `events-lost` detector: reports each [loss of committed events](EventLoss) that the source of a cluster confirms.
@@ -99,27 +100,28 @@ impl EventsLost {
         } else {
             (severity, "has lost committed events", "")
         };
-        let (holders, first_step) = if copies.is_empty() {
-            (
-                "No known node has more events than the leader.".to_owned(),
-                format!("To restore the events from a copy or a backup, follow {RECOVERY}."),
-            )
+        let mut remedy = plan::without_troubles(state, &Scope::loss(copies)).form().unwrap_or_else(Form::paragraph);
+        let holders = if copies.is_empty() {
+            remedy.action(format!(
+                "To restore the events from a copy or a backup, follow {RECOVERY}. If you have already restored them, do not \
+                 repeat that."
+            ));
+            "No known node has more events than the leader.".to_owned()
         } else {
-            (format!("{} may still have lost events.", list(copies)), keep_copies(copies))
+            format!("{} may still hold the missing events.", list(copies))
         };
         let cause = format!(
-            "At least {} of the log are missing: {leader} began to lead at position {from}, but position {to} was committed. \
+            "At least {} of the log went missing: {leader} began to lead at position {from}, but position {to} was committed. \
              tidegate last saw that data at {}.{doubt} {holders}",
             bytes(to.saturating_sub(*from) as f64),
             time(loss.last_seen_at),
         );
         // The ID has the cluster and the epoch, so the command closes no other loss when it runs later or twice.
         let close = || format!("This issue stays open until you close it: `tidegate close {}`", key.id());
-        let last_step = self.remedy.as_deref().map_or_else(close, str::to_owned);
-        let steps: Vec<String> = for_lone_leader(state).into_iter().chain([first_step, last_step]).collect();
+        remedy.text(self.remedy.as_deref().map_or_else(close, str::to_owned));
         IssueDetails::new(severity, capitalized(&format!("{} {statement}", key.resource().without_part())))
             .with_cause(cause)
-            .with_remedy(steps.join(" "))
+            .with_remedy(remedy.finish())
     }
 }
 

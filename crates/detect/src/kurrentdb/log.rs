@@ -1,16 +1,19 @@
 //! Detectors for the logs of KurrentDB. They only remember nodes with an open issue.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::fleet;
-use tidegate_event::internal::{MACHINE_LABEL, configured_resource, is_same_node, stated, with_hints, with_reason};
+use tidegate_event::internal::{
+    MACHINE_LABEL, Trouble, configured_resource, is_same_node, stated, with_hints, with_reason,
+};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, Sample, figure, text};
 
 use self::comeback::{Aftermath, Return};
 use crate::clock::LONGEST_DELAY;
-use crate::compose::reported;
+use crate::compose::{reported, saved_trouble};
 use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails, pod};
 
@@ -19,6 +22,7 @@ mod auto_scavenge;
 mod comeback;
 mod cut_line;
 mod fatal;
+pub(crate) mod former;
 mod old_crashes;
 mod outage;
 mod plugin;
@@ -76,6 +80,8 @@ struct LoggedIssue {
     /// The cause in one sentence, for the issues that this one explains.
     #[serde(skip)]
     reason: Option<Name>,
+    #[serde(skip)]
+    trouble: Option<Arc<Trouble>>,
     /// The configured node, if the issue belongs to a pod on it.
     #[serde(skip)]
     machine: Option<Name>,
@@ -102,6 +108,19 @@ struct LoggedIssue {
     open_until: Option<i64>,
 }
 
+/// The texts and the trouble of a line that reports a problem.
+struct Reported {
+    details: IssueDetails,
+    reason: Option<Name>,
+    trouble: Option<Arc<Trouble>>,
+}
+
+impl From<IssueDetails> for Reported {
+    fn from(details: IssueDetails) -> Self {
+        Self { details, reason: None, trouble: None }
+    }
+}
+
 impl State for LoggedIssue {
     fn reset(&mut self) {
         self.quiet_since = [None; 2];
@@ -118,6 +137,7 @@ impl State for LoggedIssue {
         self.opened_before_start = Some(issue.opened_at.timestamp_millis());
         self.last_before_start = issue.last_seen_at().map(|at| at.timestamp_millis());
         self.reason.clone_from(&stated(&issue.key).reason);
+        self.trouble = saved_trouble(issue);
         self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
         self.returned = Return::restored(issue.facts.memo().remark.clone());
@@ -142,6 +162,10 @@ impl State for LoggedIssue {
 }
 
 impl LoggedIssue {
+    fn reported(&self) -> Option<Reported> {
+        Some(Reported { details: self.details.clone()?, reason: self.reason.clone(), trouble: self.trouble.clone() })
+    }
+
     /// Counts another line that reports the problem. The count is part of the evidence, so each line updates the issue.
     fn count(&mut self, at: i64) -> Vec<Reading> {
         self.lines += 1.0;
@@ -200,6 +224,7 @@ impl Resources<LoggedIssue> {
         {
             finding = finding.last_seen(node.state.last.or(node.state.last_before_start));
         }
+        finding = finding.with_trouble(self.get(resource).and_then(|node| node.state.trouble.clone()));
         if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
             finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
         }
@@ -212,14 +237,13 @@ impl Resources<LoggedIssue> {
         }
     }
 
-    /// Processes a line that reports the problem: opens or updates the issue. `details` creates it from the evidence. A line
-    /// that `may_repeat` another one has no effect shortly after it.
+    /// Processes a line that reports the problem: opens or updates the issue. A line that `may_repeat` another one
+    /// has no effect shortly after it.
     fn failure(
         &mut self,
         record: &LogRecord,
         may_repeat: bool,
-        reason: Option<Name>,
-        details: impl FnOnce(Vec<Reading>) -> IssueDetails,
+        Reported { details, reason, trouble }: Reported,
         findings: &mut Vec<Finding>,
     ) {
         let at = record.at.timestamp_millis();
@@ -231,12 +255,12 @@ impl Resources<LoggedIssue> {
             }
             node.clear_unknown();
             node.open(at);
-            let mut details = details(node.state.count(at));
+            let mut details = IssueDetails { evidence: node.state.count(at), ..details };
             if let Some(earlier) = &node.state.details {
                 details.severity = details.severity.max(earlier.severity);
             }
             node.state.details = Some(details.clone());
-            node.state.reason = reason;
+            (node.state.reason, node.state.trouble) = (reason, trouble);
             node.state.machine = if *writer == record.resource { None } else { record.resource.node.clone() };
             Some(details)
         });

@@ -230,7 +230,7 @@ impl SubscriptionSkipped {
             findings.push(replaced(key.clone(), alert::REPLACED, sample.at));
         }
         let is_repeated = self.open.insert(key.resource().clone(), skip.before.safe).is_some();
-        let mut details = skip.describe(&key, self.severity, is_repeated);
+        let mut details = skip.describe(&key, &sample.labels, self.severity, is_repeated);
         details.remedy = self.remedy.clone().unwrap_or(details.remedy);
         findings.push(Finding::new(key, Condition::Met(details), sample.at).since(Some(skip.reloaded_at)));
         Some(())

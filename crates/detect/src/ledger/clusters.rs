@@ -4,16 +4,17 @@ use std::cell::LazyCell;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Kind, is_name_of, stated, with_node_address};
-use tidegate_event::{IssueEvent, IssueKey, Name, NodeState, Origin, Reading, Resource};
+use tidegate_event::internal::{Kind, Sign, is_name_of, node, stated, with_node_address};
+use tidegate_event::{ClusterState, IssueEvent, IssueKey, Name, NodeState, Origin, Reading, Resource};
 
 use super::updates::Trigger;
 use super::{Entry, Ledger};
+use crate::compose::troubles::{Neighbour, SHARED_KINDS};
 use crate::invocation::Invocation;
 use crate::kurrentdb::consensus::Impact;
 use crate::kurrentdb::log::LINES;
-use crate::kurrentdb::safeguard;
-use crate::{ClusterRound, EventsLost, IssueDetails, NodeFatal, PendingIssue};
+use crate::kurrentdb::plan;
+use crate::{ClusterRound, IssueDetails, NodeFatal, PendingIssue};
 
 impl Ledger {
     /// Records a gossip round. It includes [`observe_gossip`](Self::observe_gossip).
@@ -25,12 +26,18 @@ impl Ledger {
         let cluster = &round.views.resource;
         let before = self.composer.clusters.insert(cluster.cluster.clone(), Arc::clone(&round.state));
         let mut keys = self.add_leader_to_crashes(round);
-        let has_new_advice = before.as_ref().is_some_and(|before| safeguard::has_changed(before, &round.state));
+        let has_new_advice = before.as_ref().is_some_and(|before| plan::has_other_bans(before, &round.state));
+        if let Some(before) = before.as_ref().filter(|_| has_new_advice) {
+            self.end_truncations(cluster, &plan::former_copies(before, &round.state), &round.state);
+        }
         if before.is_none() || has_new_advice {
-            let own = self.open_in_cluster(cluster).map(|issue| &issue.key).filter(|key| key.origin() == Origin::Own);
-            // The detector of a loss of events writes that advice itself, and its finding follows.
-            let own = own.filter(|key| **key.kind() != *EventsLost::KIND);
+            // The finding of a detector that writes the plan itself follows.
+            let is_planned = |entry: &&Entry| entry.report.has_sign(&Sign::Planned);
+            let all = self.entries_in(cluster.cluster.clone()).filter(|entry| !is_planned(entry));
+            let own = all.map(|entry| &entry.last.key).filter(|key| key.origin() == Origin::Own);
             keys = own.filter(|key| cluster.covers(key.resource())).cloned().collect();
+        } else if before.as_ref().is_some_and(|before| plan::has_other_outage(before, &round.state)) {
+            self.mark_plans(cluster, None);
         }
         let at = round.views.at;
         let trigger = match before {
@@ -43,7 +50,11 @@ impl Ledger {
             let is_logged = is_from_log(&self.find(key)?.evidence);
             if is_logged { self.update_or_repeat(key, trigger, at) } else { self.update(key, trigger, at) }
         };
-        keys.iter().filter_map(update).collect()
+        let events = keys.iter().filter_map(update).collect();
+        for key in keys {
+            self.open.entry(key).and_modify(|entry| entry.has_former_words &= !is_from_log(&entry.last.evidence));
+        }
+        events
     }
 
     /// Returns the last event of each open issue with the same cluster as `resource`, sorted by key.
@@ -51,9 +62,28 @@ impl Ledger {
         self.entries_in(resource.cluster.clone()).map(|entry| &entry.last)
     }
 
-    /// Like [`open_in_cluster`](Self::open_in_cluster), without the issues whose problem has ended.
-    pub(super) fn present_near(&self, issue: &IssueKey) -> impl Iterator<Item = &IssueEvent> + use<'_> {
-        self.entries_in(issue.resource().cluster.clone()).filter(|entry| entry.gone.is_none()).map(|entry| &entry.last)
+    /// Returns the issues of the same cluster whose troubles a plan may need, except those whose problem has ended.
+    pub(super) fn neighbours(&self, issue: &IssueKey) -> impl Iterator<Item = Neighbour<'_>> + Clone + use<'_> {
+        let cluster = issue.resource().cluster.clone();
+        let of_kind = move |kind: &'static str| {
+            let first = IssueKey::new(kind, Resource { cluster: cluster.clone(), ..Resource::new() });
+            let entries = self.open.range(&first..);
+            entries
+                .take_while(move |(key, _)| **key.kind() == *kind && key.resource().cluster == first.resource().cluster)
+        };
+        let present = SHARED_KINDS.into_iter().flat_map(of_kind).filter(|(_, entry)| entry.report.phase.has_problem());
+        present.map(|(_, entry)| Neighbour { key: &entry.subject, report: &entry.report })
+    }
+
+    /// Returns the last event of each open issue whose problem exists, with its present plan.
+    #[cfg(test)]
+    pub(crate) fn plans(&self) -> Vec<(&IssueEvent, plan::Plan)> {
+        let plan = |entry: &Entry| {
+            let (key, cluster) = (&entry.subject, self.composer.cluster(&entry.subject)?);
+            Some(crate::compose::troubles::plan(cluster, key, &entry.report, self.neighbours(key)).0)
+        };
+        let is_read = |entry: &&Entry| entry.report.phase.has_problem() && !entry.report.has_sign(&Sign::Planned);
+        self.open.values().filter(is_read).filter_map(|entry| Some((&entry.last, plan(entry)?))).collect()
     }
 
     /// The keys are sorted by kind and then by cluster, so it jumps over the other clusters in each kind.
@@ -95,6 +125,17 @@ impl Ledger {
         changed
     }
 
+    /// Records in the truncations of these nodes that their events are deleted.
+    fn end_truncations(&mut self, cluster: &Resource, nodes: &[&Name], state: &ClusterState) {
+        let is_of_node = |entry: &&Entry| {
+            node(&entry.subject).and_then(|name| state.resolve(name)).is_some_and(|node| nodes.contains(&&node.name))
+        };
+        let entries = self.entries_in(cluster.cluster.clone()).filter(is_of_node);
+        for key in entries.map(|entry| entry.last.key.clone()).collect::<Vec<_>>() {
+            self.open.entry(key).and_modify(|entry| entry.report.end_truncation());
+        }
+    }
+
     /// Sets the form of the `tidegate` commands in remedies.
     #[doc(hidden)]
     pub fn set_invocation(&mut self, invocation: Invocation) {
@@ -105,7 +146,7 @@ impl Ledger {
     #[doc(hidden)]
     pub fn complete_pending(&self, kind: &Name, pending: &mut PendingIssue) {
         let key = IssueKey::new(kind.clone(), pending.resource.clone());
-        pending.remedy = self.composer.pending_remedy(&key, pending.remedy.take(), self.present_near(&key));
+        pending.remedy = self.composer.pending_remedy(&key, pending, self.neighbours(&key));
     }
 
     /// Removes the last state of a cluster. Has no effect for a node or a part.

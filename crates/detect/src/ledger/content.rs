@@ -1,7 +1,10 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Composed, Memo, PagerText, Remark, Reported, Stated, stated, with_stated};
+use tidegate_event::internal::{
+    Circumstances, Composed, Memo, PagerText, Precaution, Remark, Reported, Stated, Trouble, stated, with_stated,
+};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity};
 
 use super::acknowledgements::with_severity;
@@ -14,13 +17,15 @@ pub(super) struct Content {
     pub(super) summary: String,
     cause: String,
     pub(super) remedy: Name,
-    evidence: Vec<Reading>,
+    pub(super) evidence: Vec<Reading>,
     pub(super) stale: bool,
     pub(super) stated: Stated,
     pub(super) composed: Composed,
     /// `None` without remarks.
     pub(super) pager: Option<Arc<PagerText>>,
-    pub(super) remark: Option<Arc<Remark>>,
+    remark: Option<Arc<Remark>>,
+    pub(super) trouble: Option<Arc<Trouble>>,
+    pub(super) inherited: BTreeSet<Precaution>,
     reported: Reported,
 }
 
@@ -43,11 +48,13 @@ impl Content {
                 Arc::new(PagerText { summary, cause, remedy, circumstances: composed.circumstances, remark_events: 0 })
             }),
             remark: report.remark.clone(),
+            trouble: report.trouble.clone(),
+            inherited: BTreeSet::new(),
             reported,
         }
     }
 
-    /// Returns whether an event has this content. Its pager text can be older, after the end of a lender.
+    /// Returns whether an event has this content. Its pager text can be older, after the end of a precaution.
     pub(super) fn equals(&self, event: &IssueEvent) -> bool {
         self.severity == event.severity
             && self.stale == event.stale
@@ -67,6 +74,17 @@ impl Content {
         self.pager.as_ref().map_or(&self.remedy, |text| &text.remedy)
     }
 
+    /// Gives a pager the remedy that it already has.
+    pub(super) fn keep_pager_plan(&mut self, sent: PagerText) {
+        let (summary, cause) = self.pager.as_ref().map_or((&self.summary, &self.cause), |it| (&it.summary, &it.cause));
+        self.pager =
+            Some(Arc::new(PagerText { summary: summary.clone(), cause: cause.clone(), remark_events: 0, ..sent }));
+    }
+
+    pub(super) fn pager_circumstances(&self) -> &Circumstances {
+        self.pager.as_ref().map_or(&self.composed.circumstances, |text| &text.circumstances)
+    }
+
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
         let bare = IssueEvent::new(key, episode, self.severity, "", at);
@@ -84,11 +102,25 @@ impl Content {
     }
 
     fn into_content_of(self, mut event: IssueEvent) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, stale, stated, composed, pager, remark, reported } =
-            self;
+        let Self {
+            severity,
+            summary,
+            cause,
+            remedy,
+            evidence,
+            stale,
+            stated,
+            composed,
+            pager,
+            remark,
+            trouble,
+            inherited,
+            reported,
+        } = self;
         event.facts.set_composed(composed);
         let reported = (reported != Reported::default()).then(|| Arc::new(reported));
-        let memo = Memo { reported, remark, pager, since_update_ms: None, ..event.facts.memo().clone() };
+        let memo =
+            Memo { reported, remark, trouble, inherited, pager, since_update_ms: None, ..event.facts.memo().clone() };
         event.facts.set_memo(memo);
         IssueEvent { key: with_stated(event.key, stated), severity, summary, cause, remedy, evidence, stale, ..event }
     }

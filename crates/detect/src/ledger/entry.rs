@@ -1,15 +1,15 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{
-    Circumstances, Owner, ProblemTimes, Remark, has_same_counts, has_same_wording, map_times, stated,
+    Circumstances, Owner, Precaution, ProblemTimes, has_same_counts, has_same_wording, map_times, stated,
 };
 use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
 
+use crate::compose::troubles::is_logged_stop;
 use crate::compose::{Phase, Report};
 use crate::kinds::title;
 use crate::kurrentdb::consensus::SetupWarning;
-use crate::kurrentdb::lenders::can_lend;
 use crate::ledger::content::Content;
 use crate::unstable::GONE_FOR;
 use crate::{Condition, Finding};
@@ -41,8 +41,12 @@ pub(super) struct Entry {
     pub(super) has_recovered: bool,
     /// Whether its next measurement is an event even if nothing has changed.
     pub(super) must_repeat: bool,
-    /// Whether it has gained or lost a lender since its last event.
-    pub(super) has_other_lenders: bool,
+    /// Whether its cluster or the troubles of other issues have changed since it was composed.
+    pub(super) may_have_other_plan: bool,
+    /// Whether a version without plans may have saved it, and this one has not worded it yet.
+    pub(super) has_former_words: bool,
+    /// See [`upgrade`](super::upgrade).
+    pub(super) inherited: BTreeSet<Precaution>,
     /// The sum of the steps of the clock since each acknowledgement.
     pub(super) clock_steps: BTreeMap<Owner, TimeDelta>,
 }
@@ -67,7 +71,7 @@ pub(super) enum Due {
     /// The problem of an unstable issue has been gone for long enough.
     Close,
     LowerSeverity(Severity),
-    OtherLenders,
+    OtherPlan,
     /// The delayed update.
     Update,
 }
@@ -83,6 +87,7 @@ impl Entry {
         };
         Self {
             subject: last.key.clone(),
+            inherited: last.facts.memo().inherited.clone(),
             last,
             report,
             emitted_at,
@@ -93,7 +98,8 @@ impl Entry {
             gone,
             has_recovered: false,
             must_repeat: false,
-            has_other_lenders: false,
+            may_have_other_plan: false,
+            has_former_words: false,
             clock_steps: BTreeMap::new(),
         }
     }
@@ -146,25 +152,19 @@ impl Entry {
         let shows_recovery = content.stated.within_limit && !self.has_recovered;
         let has_returned = was_within_limit && !content.stated.within_limit;
         let (new, last) = (&content.stated, stated(&self.last.key));
-        let (composed, sent) = (&content.composed, self.last.facts.composed());
-        // An earlier version quoted its lenders without counting them, and the safeguard can hide their remedies.
-        let has_new_lender = composed.circumstances.lenders > sent.circumstances.lenders
-            && content.remedy != self.last.remedy
-            && composed.notes != sent.notes;
-        // The event of a remark would keep the remedy for a node that is back.
-        let ends_saved_comeback =
-            content.remark.is_none() && self.last.facts.memo().remark.as_deref().is_some_and(Remark::is_in_details);
-        let news = |all: Circumstances| Circumstances { lenders: 0, ..all.without_remarks() };
         content.severity != self.last.severity
             || content.stale != self.last.stale
             || shows_recovery
             || has_returned
             || new.catching_up != last.catching_up
             || !new.has_same_routing(last)
-            || has_new_lender
-            || ends_saved_comeback
-            || news(composed.circumstances) != news(sent.circumstances)
+            || content.pager_circumstances().has_news_since(self.pager_circumstances())
             || (new.incident.is_some() && !has_same_counts(&content.summary, &self.last.summary))
+    }
+
+    fn pager_circumstances(&self) -> &Circumstances {
+        let text = self.last.facts.memo().pager.as_ref();
+        text.map_or(self.last.facts.circumstances(), |text| &text.circumstances)
     }
 
     /// Returns the severity to show for that of a finding. A lower one must last for some time.
@@ -182,7 +182,7 @@ impl Entry {
     /// Returns whether an update, the close or the end of the acknowledgement is due later.
     pub(super) fn is_waiting(&self) -> bool {
         self.pending.is_some()
-            || self.has_other_lenders
+            || self.may_have_other_plan
             || self.lower.is_some()
             || self.gone.is_some()
             || self.has_expiring_acknowledgement()
@@ -193,7 +193,7 @@ impl Entry {
         match (&self.gone, self.lower, &self.pending) {
             (Some(gone), ..) if (now - gone.since).abs() >= GONE_FOR => Some(Due::Close),
             (_, Some(lower), _) if self.is_lower(now) => Some(Due::LowerSeverity(lower.severity)),
-            _ if self.has_other_lenders => Some(Due::OtherLenders),
+            _ if self.may_have_other_plan => Some(Due::OtherPlan),
             (.., Some(update)) if self.is_due(update, now, interval) => Some(Due::Update),
             _ => None,
         }
@@ -219,7 +219,7 @@ impl Entry {
         }
         let last = self.last.for_pager();
         // The remedy of a setup warning is an exact edit. That of a logged problem changes only with its cause.
-        let has_exact_remedy = SetupWarning::is_issue(key.kind(), key.resource()) || can_lend(key);
+        let has_exact_remedy = SetupWarning::is_issue(key.kind(), key.resource()) || is_logged_stop(key);
         !has_same_wording(&last.summary, update.pager_summary())
             || (has_exact_remedy && *update.pager_remedy() != last.remedy)
     }

@@ -1,7 +1,7 @@
 //! Applies a finding to the episode of its issue.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Kind, ProblemTimes, hints, set_times, stated};
+use tidegate_event::internal::{Kind, ProblemTimes, Sign, hints, set_times, stated};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Reading, Resource, time};
 
 use super::Ledger;
@@ -106,17 +106,27 @@ impl Ledger {
             details.severity = entry.steady_severity(details.severity, at);
         }
         let before = std::mem::replace(&mut entry.report, Report::new(key, details, entry.is_unstable));
+        // Only a later line, which is counted in the evidence, reports another truncation.
+        if before.has_sign(&Sign::Truncated) && entry.report.details.evidence == before.details.evidence {
+            entry.report.end_truncation();
+        }
         if entry.report.remark != before.remark && entry.report.details == before.details {
             // After a restart, the detector can have a later time than the last event. A remark must not become an update.
             entry.report.stated.times = before.stated.times;
         }
         // A gossip round sets this fact. After a pause of the problem, it is outdated.
         entry.report.circumstances.has_leader = if has_returned { None } else { before.circumstances.has_leader };
+        let has_other_trouble = entry.report.trouble != before.trouble;
         if self.composer.cluster(key).is_none() {
             entry.report.keep_sent_remedies(before);
         }
         entry.subject = key.clone();
-        self.update_or_repeat(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at)
+        if has_other_trouble {
+            self.share_trouble(key);
+        }
+        let event = self.update_or_repeat(key, if has_returned { Trigger::Urgent } else { Trigger::Ordinary }, at);
+        self.open.get_mut(key)?.has_former_words = false;
+        event
     }
 
     /// Returns whether `symptom` is explained by another open issue.

@@ -52,6 +52,9 @@ impl Ledger {
         }
         self.open.remove(&event.key);
         self.record(event.clone().truncated(), update_time(event));
+        if let Some(entry) = self.open.get_mut(&event.key) {
+            entry.has_former_words = event.facts.memo().trouble.is_none();
+        }
     }
 
     /// Skips the sequence numbers of events that were lost from the journal.

@@ -6,14 +6,14 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::internal::{Kind, PagerText, SteadyTimes, set_steady_times, steady_times};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
+use tidegate_event::internal::{Comeback, PagerText, Precaution, SteadyTimes, node, set_steady_times, steady_times};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Presence, Resource};
 
 use super::Ledger;
 use super::content::Content;
 use super::entry::Entry;
 use crate::compose::Report;
-use crate::kurrentdb::lenders::can_lend;
+use crate::compose::troubles::{SHARED_KINDS, is_logged_stop, reads_troubles};
 
 /// The reason to compose an open issue again.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,9 +22,9 @@ pub(super) enum Trigger {
     Repeat,
     /// Any change is an update at once.
     Urgent,
-    /// A finding, or a change of its lenders or of its cluster's leader.
+    /// A finding, or a change of other issues or of its cluster's leader.
     Ordinary,
-    /// A change of the safeguard's advice. Another remedy is then more than a remark.
+    /// A change of its cluster's bans or last copies. Another remedy is then more than a remark.
     Advice,
     /// The first gossip round. It can change the form of a command, which counts as a remark.
     FirstRound,
@@ -46,15 +46,38 @@ enum Decision {
 
 impl Ledger {
     pub(super) fn compose(&self, key: &IssueKey, episode: EpisodeId, report: &Report) -> Content {
-        let compose = |report: &Report| self.composer.compose(key, episode, report, self.present_near(key));
-        Content::new(report, compose(report), report.without_remarks().as_ref().map(compose))
+        let inherited = self.open.get(key).map(|entry| entry.inherited.clone()).unwrap_or_default();
+        let compose = |report: &Report| {
+            let mut message = self.composer.compose(key, episode, report, self.neighbours(key));
+            message.composed.circumstances.precautions.retain(|precaution| !inherited.contains(precaution));
+            message
+        };
+        let mut content = Content::new(report, compose(report), report.without_remarks().as_ref().map(compose));
+        if let Some(last) = self.find(key).filter(|_| self.keeps_pager_plan(key, &content)) {
+            content.keep_pager_plan(PagerText::of(last));
+        }
+        content.inherited = inherited;
+        content
+    }
+
+    /// Returns whether the alert of a logged stop needs no start, because its node runs. Only a ban is news until it is back.
+    fn keeps_pager_plan(&self, key: &IssueKey, content: &Content) -> bool {
+        let runs = || {
+            let node = node(key).and_then(|name| self.composer.cluster(key)?.resolve(name));
+            is_logged_stop(key) && node.is_some_and(|node| node.presence == Presence::Up)
+        };
+        let plan = content.pager_circumstances();
+        let is_only_outage =
+            plan.precautions.contains(&Precaution::SafeOrder) && !plan.had_lone_leader && plan.last_copies == 0;
+        content.composed.circumstances.comeback == Some(Comeback::IsBack) || (is_only_outage && runs())
     }
 
     /// Composes an open issue from its report. Returns the event that is due now, and keeps an update that must wait.
     pub(super) fn update(&mut self, key: &IssueKey, trigger: Trigger, at: DateTime<Utc>) -> Option<IssueEvent> {
+        self.inherit(key);
         let decision = self.decide(self.open.get(key)?, trigger, at);
         let entry = self.open.get_mut(key)?;
-        (entry.pending, entry.has_other_lenders) = (None, false);
+        (entry.pending, entry.may_have_other_plan) = (None, false);
         let event = match decision {
             Decision::Unchanged => None,
             Decision::Remark(remark) => self.emit_remark(key, remark, at),
@@ -91,6 +114,7 @@ impl Ledger {
         match trigger {
             Trigger::Repeat => return Decision::Update(present),
             _ if present.equals(&entry.last) => return Decision::Unchanged,
+            _ if entry.is_reworded_by_upgrade(&present) => return Decision::Remark(present),
             Trigger::Urgent => return Decision::Update(present),
             _ if entry.is_urgent(&present) => return Decision::Update(present),
             Trigger::Ordinary | Trigger::Advice | Trigger::FirstRound => {}
@@ -105,11 +129,15 @@ impl Ledger {
 
     /// Returns the content of the last event with the present remarks, if they have changed. `present` has no urgent change.
     fn remark(&self, entry: &Entry, present: &Content, trigger: Trigger) -> Option<Content> {
-        if trigger != Trigger::FirstRound && present.composed.circumstances == entry.last.facts.circumstances() {
+        let is_due =
+            trigger == Trigger::FirstRound || present.composed.circumstances != *entry.last.facts.circumstances();
+        if !is_due && !entry.may_have_other_plan {
             return None;
         }
         let report = Report::of(&entry.last).with_remarks_of(&entry.report);
-        Some(self.compose(&entry.subject, entry.last.episode, &report)).filter(|remark| !remark.equals(&entry.last))
+        let remark = self.compose(&entry.subject, entry.last.episode, &report);
+        // Other changes of a plan can wait for the update that is coming anyway.
+        (!remark.equals(&entry.last) && (is_due || remark == *present)).then_some(remark)
     }
 
     /// Returns the delayed update of an issue now, if there is one.
@@ -132,26 +160,26 @@ impl Ledger {
         Some(self.emit(event, emitted_at))
     }
 
-    /// Records a new event, and marks the issues that it explains. `emitted_at`: the time of the last update.
+    /// Records a new event, and marks the issues whose plan it may change. `emitted_at`: the time of the last update.
     pub(super) fn emit(&mut self, event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
         let event = self.record(event, emitted_at);
-        self.update_borrowers(&event.key);
+        self.share_trouble(&event.key);
         event
     }
 
-    /// Marks the issues that have gained or lost a lender. The next tick updates them.
-    fn update_borrowers(&mut self, changed: &IssueKey) {
-        if !can_lend(changed) {
-            return;
+    /// Marks the issues whose plan may have the trouble of a `changed` one.
+    pub(super) fn share_trouble(&mut self, changed: &IssueKey) {
+        if SHARED_KINDS.contains(&&**changed.kind()) {
+            self.mark_plans(changed.resource(), Some(changed));
         }
-        let has_other_lenders = |entry: &&Entry| {
-            Kind::of(&entry.subject).is_some_and(|kind| kind.explained_by.contains(&&**changed.kind()))
-                && self.compose(&entry.subject, entry.last.episode, &entry.report).composed.circumstances.lenders
-                    != entry.last.facts.circumstances().lenders
-        };
-        let borrowers = self.entries_in(changed.resource().cluster.clone()).filter(has_other_lenders);
-        for key in borrowers.map(|entry| entry.last.key.clone()).collect::<Vec<_>>() {
-            self.open.entry(key.clone()).and_modify(|entry| entry.has_other_lenders = true);
+    }
+
+    /// Lets the next tick compose the issues of a cluster that show its plan. The findings of a gossip round come first.
+    pub(super) fn mark_plans(&mut self, cluster: &Resource, except: Option<&IssueKey>) {
+        let entries = self.entries_in(cluster.cluster.clone());
+        let keys = entries.filter(|entry| reads_troubles(&entry.subject, &entry.report)).map(|entry| &entry.last.key);
+        for key in keys.filter(|key| Some(*key) != except).cloned().collect::<Vec<_>>() {
+            self.open.entry(key.clone()).and_modify(|entry| entry.may_have_other_plan = true);
             self.watch(&key);
         }
     }
@@ -196,8 +224,8 @@ fn needs_update(entry: &Entry, present: &Content, remark: &Content, trigger: Tri
         let has_new_advice = trigger == Trigger::Advice && *present.pager_remedy() != entry.last.for_pager().remedy;
         entry.pending.is_some() || has_new_advice
     } else {
-        // The former remedy may start a node whose lender has ended, because that node runs now.
-        remark.composed.circumstances.lenders != entry.last.facts.circumstances().lenders
+        // The former remedy may start a node whose trouble has ended, because that node runs now.
+        remark.composed.circumstances.precautions != entry.last.facts.circumstances().precautions
     }
 }
 

@@ -15,7 +15,7 @@ use crate::kinds::metrics::{
     NEW_ADDRESS, PARKED_REASON, QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE, STUCK_NODE,
 };
 use crate::list;
-use crate::remedy::{NEW_LICENSE, OUT_OF_MEMORY, Target, repair_replication};
+use crate::remedy::{Form, NEW_LICENSE, OUT_OF_MEMORY, Target, repair_replication};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -57,6 +57,7 @@ impl Threshold {
             .with_refinements(Refinements {
                 open_fits_lifetime: true,
                 critical_fits_lifetime: true,
+                is_repair: true,
                 ..Refinements::default()
             })
             .with_command(|target| {
@@ -131,7 +132,7 @@ impl Threshold {
             .with_list(&list::PROJECTIONS)
             .with_refinements(Refinements {
                 remedies: &[(OUT_OF_MEMORY, |target| {
-                    format!("{} Then {}", target.add_memory(), start_projection(target))
+                    format!("{} Then {}", target.add_memory_to_voters(), start_projection(target))
                 })],
                 ..Refinements::default()
             })
@@ -181,11 +182,14 @@ impl Threshold {
             .with_wording(Seconds { subject: "Garbage collection pause", cause: "The longest recent pause was" })
             .with_subject("garbage collection pause")
             .with_command(|target| {
-                format!(
-                    "Up to version 25.0, set the environment variable DOTNET_gcServer=1 and restart the node. {} If pauses stay \
-                     long, reduce StreamInfoCacheCapacity.",
-                    target.check_restart()
-                )
+                Form::numbered()
+                    .line("Up to version 25.0:")
+                    .action(format!("On {}, set the environment variable DOTNET_gcServer=1.", target.node()))
+                    .action(target.check_restart())
+                    .action(target.restart())
+                    .line("In all versions:")
+                    .action("If pauses stay long, reduce StreamInfoCacheCapacity.")
+                    .finish()
             })
     }
 

@@ -38,7 +38,7 @@ impl Threshold {
             .with_list(&list::CONNECTORS)
             .with_refinements(Refinements {
                 remedies: &[(OUT_OF_MEMORY, |target| {
-                    format!("{} Then {}", target.add_memory(), start_connector(target))
+                    format!("{} Then {}", target.add_memory_to_voters(), start_connector(target))
                 })],
                 ..Refinements::default()
             })
@@ -56,9 +56,9 @@ impl Threshold {
             .with_subject("progress of the secondary index")
             .with_command(|target| {
                 format!(
-                    "Read the errors of the node: {ERRORS}. If it has logged \"Error while processing event\", restart it to \
-                     resume indexing. {}",
-                    target.check_restart()
+                    "Read the errors of the node: {ERRORS}. If it has logged \"Error while processing event\", run `{}`, \
+                     and restart it once that approves. Indexing then resumes.",
+                    target.stop_check()
                 )
             })
     }

@@ -7,7 +7,7 @@ use tidegate_event::Severity;
 use super::{Standard, Unit, clause};
 use crate::figure::capitalized;
 use crate::kinds::metrics::{VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY, VolumeFault};
-use crate::remedy::{Target, if_database_volume};
+use crate::remedy::{Form, Target, if_database_volume};
 use crate::threshold::Refinements;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
 
@@ -48,10 +48,13 @@ fn mount(_: &Target<'_>) -> String {
 }
 
 fn repair(_: &Target<'_>) -> String {
-    "Run `sudo dmesg -T` on the machine to find the disk error. Stop the programs that use the volume, unmount it, \
-     repair the filesystem, and mount it again. If it is meant to be read-only, remove it from `volumes` of the host \
-     source."
-        .to_owned()
+    Form::numbered()
+        .line("If the volume is meant to be read-only, only remove it from `volumes` of the host source. If it is not:")
+        .action("Find the disk error on the machine: `sudo dmesg -T`")
+        .action("Stop the programs that use the volume.")
+        .action("Unmount the volume, and repair the filesystem.")
+        .action("Mount the volume again.")
+        .finish()
 }
 
 fn reconnect(_: &Target<'_>) -> String {

@@ -10,7 +10,7 @@ use super::series::Crossing;
 use crate::Finding;
 use crate::machine::Heap;
 use crate::pair::Quotient;
-use crate::remedy::{MORE_MEMORY, Target};
+use crate::remedy::{Form, MORE_MEMORY, Target};
 use crate::sequence::Span;
 
 /// The responses above the threshold that open the issue, with a full collection from each to the next.
@@ -52,9 +52,11 @@ pub(super) fn evidence(share: Quotient, limit: f64) -> Vec<Reading> {
 }
 
 pub(super) fn remedy(target: &Target<'_>) -> String {
-    format!(
-        "A full heap can fault projections or end the server. Look for persistent subscriptions without a consumer that buffer \
-         large events, and for projections with many partitions. {MORE_MEMORY} {}",
-        target.check_restart()
-    )
+    Form::numbered()
+        .line("A full heap can fault projections or end the server.")
+        .action("Look for persistent subscriptions without a consumer that buffer large events, and for projections with many partitions.")
+        .action(target.check_restart())
+        .action(MORE_MEMORY)
+        .action(target.restart())
+        .finish()
 }

@@ -30,6 +30,8 @@ pub(crate) struct Refinements {
     pub(crate) critical_fits_lifetime: bool,
     /// Whether the heap of a server is a further part of its node.
     pub(crate) has_heap: bool,
+    /// Whether its built-in remedies restart no node.
+    pub(crate) is_repair: bool,
     /// The causes with a remedy of their own, by a part of their reason.
     pub(crate) remedies: &'static [(&'static str, WriteRemedy)],
     /// The remedy for a volume without room for a scavenge.

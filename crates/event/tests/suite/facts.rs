@@ -23,7 +23,7 @@ fn values() -> Value {
         "within_limit": true,
         "catching_up": true,
         "circumstances": {
-            "is_outage": true, "forbids_start": false, "has_lone_leader": false, "had_lone_leader": false, "last_copies": 1,
+            "is_outage": true, "forbids_start": false, "had_lone_leader": false, "last_copies": 1,
         },
         "began_at": AT,
         "last_seen_at": AT,

@@ -62,7 +62,9 @@ pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (
         if event.is_closed() {
             alert.closed = Some(at);
         } else if !event.stale && event.notice() != Some(Notice::Reminder) {
-            alert.remedies.push((at, event.remedy.to_string()));
+            // No destination shows the remedy of a recovered issue.
+            let remedy = if event.is_recovered() { "" } else { &event.remedy };
+            alert.remedies.push((at, remedy.replace(&setup.network(), RECORDED)));
             alert.texts.push((at, text(&event).replace(&setup.network(), RECORDED)));
         }
     }

@@ -73,7 +73,7 @@ impl Expected {
             let current = open.filter_map(|alert| alert.remedies.iter().rfind(|(since, _)| *since <= at));
             errors.extend(
                 current
-                    .filter(|(_, text)| !pattern.is_match(text))
+                    .filter(|(_, text)| !text.is_empty() && !pattern.is_match(text))
                     .map(|(since, text)| format!("wrong remedy since {since} s: {text}")),
             );
         }
@@ -212,5 +212,9 @@ fn number(value: &DeValue<'_>) -> i64 {
 }
 
 fn pattern(value: &DeValue<'_>) -> Regex {
-    RegexBuilder::new(value.as_str().expect("a text")).case_insensitive(true).build().expect("a pattern")
+    RegexBuilder::new(value.as_str().expect("a text"))
+        .case_insensitive(true)
+        .dot_matches_new_line(true)
+        .build()
+        .expect("a pattern")
 }

@@ -102,6 +102,10 @@ fn timeline(incident: &Incident, alerts: &[Alert]) -> String {
     for alert in alerts {
         let events = alert.texts.iter().zip(&alert.remedies);
         rows.extend(events.map(|((at, text), (_, remedy))| (*at, format!("{text}\n{:13}remedy {remedy}", ""))));
+        let severity = |text: &str| text.split(' ').next().map(str::to_owned);
+        let changes = alert.texts.windows(2).filter(|pair| severity(&pair[0].1) != severity(&pair[1].1));
+        let pages = alert.texts.iter().take(1).chain(changes.map(|pair| &pair[1]));
+        rows.extend(pages.map(|(at, text)| (*at, format!("new severity: {text:.80}"))));
         rows.extend(alert.closed.map(|at| (at, format!("closed: {:.80}", alert.texts[0].1))));
     }
     rows.sort();

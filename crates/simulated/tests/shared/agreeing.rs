@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::IssueEvent;
-use tidegate_event::internal::host;
 
 /// The time in which one alert follows another. A close needs two gossip rounds.
 const GRACE: TimeDelta = TimeDelta::seconds(10);
@@ -31,28 +30,26 @@ pub(crate) fn contradictions(events: &[IssueEvent]) -> BTreeSet<String> {
 
 /// Returns whether an alert says to start a node without the step that the `other` remedy puts before that.
 fn ignores(alert: &IssueEvent, other: &str) -> bool {
-    let has = |words: &[&str]| words.iter().any(|word| alert.remedy.contains(word));
-    let starts_all = has(&["Start all the others", "Start any other node"]);
-    if !starts_all && !has(&["Start it", "tart the node", "start it twice"]) {
-        return false;
-    }
-    if other.starts_with("Start or restart no node") {
-        return !has(&["no node yet"]);
-    }
+    let remedy = &*alert.remedy;
+    let others = remedy.lines().find_map(|line| line.split_once("Start all ")?.1.split_once(", except "));
     let own = alert.key.resource().node.as_deref();
-    // The first step lists the machines that do not respond.
-    let silent = alert.remedy.split_once("Check the server on ").and_then(|(_, rest)| rest.split_once(": "));
-    let is_started = |node: &str| match (own, silent) {
-        (Some(own), _) if !starts_all => own == node,
-        (_, Some((list, _))) => list.split([' ', ',']).any(|one| one == host(node)),
-        (_, None) => starts_all || alert.cause.contains(node),
+    let starts_own = ["Start it if", "tart the node"].iter().any(|words| remedy.contains(words));
+    let named = || remedy.split("Start ").skip(1).filter_map(|rest| rest.split_once(" stopped")).map(|(list, _)| list);
+    let named = || named().filter(|list| !list.contains(['\n', '`']) && !list.starts_with("or restart"));
+    if other.starts_with("Start or restart no node") {
+        return (others.is_some() || starts_own || named().next().is_some()) && !remedy.contains("no node yet");
+    }
+    let is_started = |node: &str| {
+        others.is_some_and(|(_, except)| !except.contains(node))
+            || named().any(|list| list.contains(node))
+            || (starts_own && own.map_or(alert.cause.contains(node), |own| own == node))
     };
-    to_copy(other).any(|node| is_started(node) && to_copy(&alert.remedy).all(|copied| copied != node))
+    to_copy(other).any(|node| is_started(node) && to_copy(remedy).all(|copied| copied != node))
 }
 
 /// Returns the nodes whose data a remedy says to copy before their next start.
 fn to_copy(remedy: &str) -> impl Iterator<Item = &str> {
-    let lists =
-        remedy.split("Disable the automatic restart of ").skip(1).filter_map(|rest| rest.split_once(", and copy"));
-    lists.flat_map(|(list, _)| list.split([' ', ','])).filter(|word| !["", "node", "and"].contains(word))
+    let lines = remedy.split("Disable the automatic restart of ").skip(1).filter_map(|rest| rest.lines().next());
+    let lists = lines.map(|line| line.split_once(", and copy").map_or(line.trim_end_matches('.'), |(list, _)| list));
+    lists.flat_map(|list| list.split([' ', ','])).filter(|word| !["", "and"].contains(word))
 }

@@ -149,7 +149,7 @@ fn alerts_agree_after_random_faults() {
             site.run(i64::try_from(random.below(50)).expect("small") + 5);
         }
         assert_eq!(contradictions(&site.events), [].into(), "seed {seed}");
-        borrowed += site.events.iter().filter(|event| event.facts.circumstances().lenders > 0).count();
+        borrowed += site.events.iter().filter(|event| event.cause.contains("2113 of cluster orders: ")).count();
     }
     assert!(borrowed > 200, "{borrowed}");
 }
@@ -164,8 +164,11 @@ fn an_outage_gives_the_order_of_the_starts() {
     site.run(20);
     for kind in ["cluster-consensus", "cluster-unavailable"] {
         let remedy = &site.alert(kind).remedy;
-        assert!(remedy.starts_with("Check the server on a and b: `sudo systemctl status"), "{remedy}");
-        assert!(remedy.contains("keep it stopped until there is a leader. Start all the others. If"), "{remedy}");
+        assert!(
+            remedy.starts_with("1. Check the server on a and b, and the network: `sudo systemctl status"),
+            "{remedy}"
+        );
+        assert!(remedy.contains("Keep it stopped until there is a leader.\n3. Start all stopped nodes"), "{remedy}");
     }
 }
 
@@ -177,7 +180,7 @@ fn a_late_truncation_reaches_the_pager_of_the_node_at_once() {
     site.end(0, OFFLINE);
     site.run(1);
     let down = site.alert("cluster-consensus");
-    assert!(down.remedy.starts_with("Disable the automatic restart of node a:2113, and copy"), "{}", down.remedy);
+    assert!(down.remedy.starts_with("1. Disable the automatic restart of a:2113.\n2. Copy"), "{}", down.remedy);
     assert_eq!(down.for_pager().remedy, down.remedy);
 }
 
@@ -185,7 +188,7 @@ fn a_late_truncation_reaches_the_pager_of_the_node_at_once() {
 fn a_node_is_back_after_30_s_as_a_member() {
     for (line, kind, left) in [
         (FULL_DISK, "node-fatal", "Check that the node's volume now has enough room"),
-        (OFFLINE, "log-truncation", "The deleted events may have been acknowledged"),
+        (OFFLINE, "log-truncation", "If the node has deleted its events, they may have been acknowledged"),
         (ONLINE, "log-truncation", "If you have disabled the automatic restart"),
     ] {
         let mut site = Site::new();
@@ -276,7 +279,7 @@ fn a_restart_repairs_no_chunk() {
     site.run(120);
     assert!(!site.is_back("node-fatal") && !site.is_back("storage-errors"));
     assert!(
-        site.alert("node-fatal").remedy.contains("--ok-to-stop a:2113` approves, stop the node, move its data aside")
+        site.alert("node-fatal").remedy.contains("a:2113`\nIf the check approves:\n3. Stop a:2113, and move its data")
     );
 }
 
@@ -285,7 +288,7 @@ fn a_lack_of_memory_is_no_damage() {
     let mut site = Site::new();
     site.end(0, &format!("{VERIFICATION} System.OutOfMemoryException"));
     site.run(10);
-    assert!(site.alert("node-fatal").remedy.starts_with("Give the node more memory"));
+    assert!(site.alert("node-fatal").remedy.contains("). Give the node more memory"));
     site.start(0);
     site.run(40);
     assert!(site.is_back("node-fatal"));
@@ -347,15 +350,16 @@ fn a_cut_fatal_line_opens_an_alert() {
 }
 
 #[test]
-fn an_outage_borrows_nothing_for_a_running_node() {
+fn an_outage_keeps_the_copy_until_the_node_is_back() {
     let mut site = Site::new();
     site.end(0, OFFLINE);
     site.processes[1..].fill(None);
     site.run(20);
-    assert!(site.alert("cluster-unavailable").remedy.contains("leader. For a:2113: Disable the automatic restart"));
     site.start(0);
     site.run(10);
-    assert!(site.alert("cluster-unavailable").remedy.contains("leader. Start all the others"));
+    assert!(
+        site.alert("cluster-unavailable").remedy.contains("In any case:\n3. Disable the automatic restart of a:2113")
+    );
 }
 
 #[test]
@@ -365,6 +369,21 @@ fn the_repair_of_a_crash_comes_between_the_copy_and_the_start() {
     site.end(0, FULL_DISK);
     site.run(20);
     for kind in ["node-fatal", "cluster-consensus"] {
-        assert!(site.alert(kind).remedy.contains("deletes the events. Free space"), "{:?}", site.alert(kind));
+        assert!(
+            site.alert(kind).remedy.contains("any earlier copy.\n3. For a:2113: Free space"),
+            "{:?}",
+            site.alert(kind)
+        );
     }
+}
+
+#[test]
+fn a_second_truncation_keeps_the_cause_that_fits_its_title() {
+    let mut site = Site::new();
+    site.end(0, "ATTEMPT TO TRUNCATE EPOCH WITH COMMITTED RECORDS. TRUNCATION");
+    site.run(20);
+    site.end(0, OFFLINE);
+    site.run(400);
+    let alert = site.alert("log-truncation");
+    assert!(alert.summary.contains("committed") && alert.cause.contains("committed"), "{alert:?}");
 }

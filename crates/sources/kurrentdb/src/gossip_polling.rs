@@ -10,7 +10,7 @@ use futures::future::{join, join_all};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::internal::{
     Advice, COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, Lifetime, NEW_ADDRESS, RECENT_STARTS, Restarts, WRITER_BLOCKED,
-    safeguard,
+    plan,
 };
 use tidegate_event::{
     ClusterState, ClusterViews, Commits, Cursor, Name, NodeState, Presence, Resource, Sample, SampleKind, Signal,
@@ -182,8 +182,8 @@ impl GossipPoller {
 
     /// Returns the sample with the advice, if a review is due. After the last piece of advice, it is empty once.
     fn advice(&mut self, round: &Round) -> Option<Signal> {
-        let is_due = self.rounds.is_multiple_of(REVIEW_ROUNDS)
-            || safeguard::has_changed(&self.latest.lock().state, &round.state);
+        let is_due =
+            self.rounds.is_multiple_of(REVIEW_ROUNDS) || plan::has_other_bans(&self.latest.lock().state, &round.state);
         self.rounds += 1;
         if !is_due {
             return None;

@@ -111,7 +111,7 @@ pub(crate) struct Continued {
 }
 
 /// The open alert that the destination has.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Received {
     /// `None` if a failed request may have closed the alert. That is less than any severity.
     pub(crate) severity: Option<Severity>,
@@ -183,7 +183,7 @@ impl Delivered {
     pub(super) fn received(&self) -> Option<Received> {
         let (last_severity, at) = self.accepted?;
         let notified_at = self.notified_at.unwrap_or(at);
-        let Self { raised_at, acknowledgement, mute, is_recovered, circumstances, .. } = *self;
+        let Self { raised_at, acknowledgement, mute, is_recovered, .. } = *self;
         Some(Received {
             severity: self.severity(),
             last_severity,
@@ -193,7 +193,7 @@ impl Delivered {
             acknowledgement,
             mute,
             is_recovered,
-            circumstances,
+            circumstances: self.circumstances.clone(),
         })
     }
 }
@@ -211,7 +211,7 @@ impl Received {
             acknowledgement,
             mute: None,
             is_recovered: issue.is_recovered(),
-            circumstances: issue.facts.circumstances(),
+            circumstances: issue.facts.circumstances().clone(),
         }
     }
 }

@@ -1,7 +1,9 @@
 //! The alerts about a round of gossip.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
 use super::commits::{Commits, check_disks};
@@ -11,7 +13,14 @@ use crate::IssueDetails;
 use crate::clock::to_ms;
 use crate::figure::capitalized;
 use crate::kinds::metrics::{COMMIT_WAIT, RECENT_STARTS, WRITER_BLOCKED};
-use crate::kurrentdb::start::Start;
+use crate::kurrentdb::plan;
+
+/// The texts about a fault, and the trouble behind its remedy.
+#[derive(Debug, Clone)]
+pub(super) struct Alert {
+    pub(super) details: IssueDetails,
+    pub(super) trouble: Arc<Trouble>,
+}
 
 /// Writes the alerts of one round.
 pub(super) struct Alerts<'a> {
@@ -25,15 +34,16 @@ pub(super) struct Alerts<'a> {
 
 impl Alerts<'_> {
     /// Returns the alert of `cluster-unavailable`.
-    pub(super) fn of_outage(&self) -> IssueDetails {
+    pub(super) fn of_outage(&self) -> Alert {
         if let Some(stop) = self.check.commits.stop() {
-            let mut details = self.details(&self.headline(), stop.cause(), &stop.remedy(self.check.is_single_node()));
-            details.evidence.push(Reading::new(COMMIT_WAIT, (stop.waited / 1_000) as f64, "s"));
-            return details;
+            let has_one_voter = self.check.is_single_node() || self.state.size.for_election() == 1;
+            let mut alert = self.alert(&self.headline(), stop.cause(), stop.trouble(has_one_voter));
+            alert.details.evidence.push(Reading::new(COMMIT_WAIT, (stop.waited / 1_000) as f64, "s"));
+            return alert;
         }
         let availability = &self.check.availability;
         let (mut summary, mut cause) = (self.headline(), availability.cause());
-        let mut remedy = availability.remedy(self.state, self.check.is_single_node());
+        let mut trouble = availability.trouble(self.state, self.check.is_single_node());
         // These nodes run, but may be unable to join.
         let is_busy =
             |fault: &NodeFault| matches!(fault, NodeFault::Rebuilding { .. } | NodeFault::BlockedWriter { .. });
@@ -44,49 +54,53 @@ impl Alerts<'_> {
         cause.extend(busy.iter().map(|(node, fault)| format!(" {}", fault.cause(node))));
         let blocked = busy.iter().filter(|(_, fault)| matches!(fault, NodeFault::BlockedWriter { .. }));
         let blocked: Vec<Name> = blocked.map(|(node, _)| Name::clone(node)).collect();
-        if !blocked.is_empty() {
-            remedy = format!("{} {remedy}", check_disks(&blocked));
-        }
         if blocked.len() < busy.len() {
-            remedy =
-                format!("Do not restart a node that rebuilds its index: it would repeat a part of the work. {remedy}");
+            trouble
+                .checks
+                .push("Do not restart a node that rebuilds its index: it would repeat a part of the work.".into());
         }
-        self.details(&summary, cause, &remedy)
+        if !blocked.is_empty() {
+            trouble.checks.push(check_disks(&blocked).into());
+        }
+        self.alert(&summary, cause, trouble)
     }
 
-    pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
+    pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> Alert {
         let summary = format!("{}; {}", fault.headline(node), self.headline());
         let (known, is_single_node) = (self.state.node(node), self.check.is_single_node());
         let is_voter = known.is_none_or(|node| !node.is_read_only);
         let needs_start = (fault.is_silent() && is_voter) || *fault == NodeFault::Waiting;
-        let of_outage = needs_start.then(|| self.check.availability.remedy(self.state, is_single_node));
-        let order = of_outage.filter(|remedy| matches!(Start::of(remedy), Start::All { .. }));
-        let mut remedy = order.unwrap_or_else(|| fault.remedy(node, is_single_node));
+        let of_outage = needs_start.then(|| self.check.availability.trouble(self.state, is_single_node));
+        let of_outage = of_outage.filter(|trouble| trouble.sign == Sign::Outage);
+        let mut trouble =
+            of_outage.unwrap_or_else(|| fault.trouble(node, !is_single_node && self.check.leader().is_some()));
         let is_surplus = self.check.surplus.contains(node);
         if let Some(edit) = known.and_then(|node| edits::if_retired(node, is_surplus, self.state)) {
-            remedy = format!("{remedy} {edit}");
+            trouble.guess = Some(edit.into());
         }
-        let mut details = self.details(&summary, fault.cause(node), &remedy);
-        details.evidence.extend(match fault {
+        let mut alert = self.alert(&summary, fault.cause(node), trouble);
+        alert.details.evidence.extend(match fault {
             NodeFault::Restarting { starts } => Some(Reading::new(RECENT_STARTS, f64::from(*starts), "{start}")),
             NodeFault::BlockedWriter { blocked } => Some(Reading::new(WRITER_BLOCKED, (blocked / 1_000) as f64, "s")),
             _ => None,
         });
-        details
+        alert
     }
 
     /// Returns the alert about a fault that belongs to no node.
-    pub(super) fn of_cluster(&self) -> Option<IssueDetails> {
+    pub(super) fn of_cluster(&self) -> Option<Alert> {
         let fault = self.check.cluster_fault.as_ref()?;
         let summary = format!("{}; {}", fault.headline(), self.headline());
         let availability = &self.check.availability;
-        let remedy = match fault {
-            ClusterFault::Voters { .. } if availability.lacks_majority(self.state) => {
-                availability.remedy(self.state, self.check.is_single_node())
+        let trouble = match fault {
+            ClusterFault::Voters { found, expected, .. }
+                if found < expected && availability.needs_order(self.state) =>
+            {
+                availability.trouble(self.state, self.check.is_single_node())
             }
-            _ => fault.remedy().to_owned(),
+            _ => Trouble::default().with_afterwards(fault.remedy()),
         };
-        Some(self.details(&summary, fault.cause(), &remedy))
+        Some(self.alert(&summary, fault.cause(), trouble))
     }
 
     fn headline(&self) -> String {
@@ -98,11 +112,12 @@ impl Alerts<'_> {
         }
     }
 
-    fn details(&self, summary: &str, cause: String, remedy: &str) -> IssueDetails {
-        IssueDetails::new(self.severity, capitalized(summary))
+    fn alert(&self, summary: &str, cause: String, trouble: Trouble) -> Alert {
+        let details = IssueDetails::new(self.severity, capitalized(summary))
             .with_cause(cause)
-            .with_remedy(self.remedy.cloned().unwrap_or_else(|| remedy.into()))
-            .with_evidence(self.check.evidence())
+            .with_remedy(self.remedy.cloned().unwrap_or_else(|| plan::remedy(&trouble)))
+            .with_evidence(self.check.evidence());
+        Alert { details, trouble: Arc::new(trouble) }
     }
 }
 

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{ClusterState, Name, NodeState, Presence, ViewError, ViewErrorKind};
 
-use super::fault::{CHECK_MEMBERS, FIRST_STATES, failure, failure_remedy, is_silent};
-use super::words::{list, machines, with_verb};
+use super::fault::{CHECK_MEMBERS, FIRST_STATES, failure, is_silent, of_failure, of_leaders};
+use super::words::{list, with_verb};
 use crate::figure::capitalized;
-use crate::kinds::commands::STATUS;
 use crate::kurrentdb::cluster::responses::{Response, Responses};
-use crate::kurrentdb::safeguard::check_leaders;
-use crate::kurrentdb::start::in_order;
+use crate::kurrentdb::plan::{needs_order, running_voters};
 
 /// The most different errors in a cause.
 const MAX_ERRORS: usize = 3;
@@ -90,10 +89,9 @@ impl Availability {
         self.needs_order(state) && running_voters(state) <= state.size.for_election() / 2
     }
 
-    /// Returns whether the order of the starts decides on the next leader. Running nodes can be empty, and still be a majority.
+    /// Returns whether the order of the starts decides on the next leader.
     pub(super) fn needs_order(&self, state: &ClusterState) -> bool {
-        let voters = state.size.for_election();
-        matches!(self, Self::NoLeader(_) | Self::Unknown(_)) && voters > 1 && running_voters(state) < voters
+        matches!(self, Self::NoLeader(_) | Self::Unknown(_)) && needs_order(state)
     }
 
     /// Returns the nodes that the [cause](Self::cause) is about.
@@ -167,13 +165,16 @@ impl Availability {
         }
     }
 
-    /// Returns the next step if the cluster is unavailable.
-    pub(super) fn remedy(&self, state: &ClusterState, is_single_node: bool) -> String {
+    /// Returns the trouble of a cluster that is unavailable.
+    pub(super) fn trouble(&self, state: &ClusterState, is_single_node: bool) -> Trouble {
+        let repair = |text: &str| Trouble::default().with_repair(text);
         let failed = match self {
-            Self::Unproven(leaders) | Self::Leaders(leaders) => return check_leaders(state, leaders),
+            Self::Unproven(leaders) | Self::Leaders(leaders) => return of_leaders(state, leaders, false),
             Self::NoLeader(NoLeader { alive, needed, apart, .. }) if alive >= needed && !apart.is_empty() => {
                 let nodes = list(apart);
-                return format!("Check the network between {nodes} (ports 2113 and 1112), and their certificates.");
+                return repair(&format!(
+                    "Check the network between {nodes} (ports 2113 and 1112), and their certificates."
+                ));
             }
             Self::Unknown(failed) | Self::NoLeader(NoLeader { failed, .. }) => failed.as_slice(),
             Self::Leader(_) => &[],
@@ -182,38 +183,18 @@ impl Availability {
             failed.iter().filter(|(_, error)| has_kind(error.kind)).map(|(node, _)| node.clone()).collect()
         };
         // A node that does not respond at all is the more likely cause of an outage.
-        let silent = nodes_with(&is_silent);
+        let mut silent = nodes_with(&is_silent);
+        silent.sort();
         let foreign = nodes_with(&|kind| kind == ViewErrorKind::ForeignCluster);
-        let needs_order = self.needs_order(state);
-        let start = || {
-            if needs_order {
-                format!("Check the server on {}: {STATUS}, and check the network. {}", machines(&silent), in_order())
-            } else {
-                failure_remedy(ViewErrorKind::Refused, &silent)
-            }
-        };
+        let sign = if self.needs_order(state) { Sign::Outage } else { Sign::Silent };
         match failed.first() {
-            Some(_) if !silent.is_empty() && !foreign.is_empty() => format!(
-                "If you have recovered this cluster on {}, keep the other nodes stopped, and list only the running ones in \
-                 `nodes`. Otherwise: {}",
-                list(&foreign),
-                start()
-            ),
-            Some(_) if !silent.is_empty() => start(),
-            Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
-            None if is_single_node => "Check the ClusterSize of the node, and the errors in its log.".to_owned(),
-            None if needs_order => format!("{CHECK_MEMBERS} {}", in_order()),
-            None => CHECK_MEMBERS.to_owned(),
+            Some(_) if !silent.is_empty() => Trouble { foreign, ..Trouble::new(sign, silent) },
+            Some((_, first)) => of_failure(first.kind, &nodes_with(&|kind| kind == first.kind)),
+            None if is_single_node => repair("Check the ClusterSize of the node, and the errors in its log."),
+            None if sign == Sign::Outage => Trouble::new(sign, []),
+            None => Trouble { guess: Some(CHECK_MEMBERS.into()), ..Trouble::default() },
         }
     }
-}
-
-fn running_voters(state: &ClusterState) -> usize {
-    let runs = |node: &&NodeState| match &node.error {
-        Some(error) if !is_silent(error.kind) => error.kind != ViewErrorKind::ForeignCluster,
-        _ => node.is_alive(),
-    };
-    state.voters().filter(runs).count()
 }
 
 /// Returns the nodes that do not list each other as alive. A node that is starting has not looked for its peers yet.

@@ -5,7 +5,7 @@ use tidegate_event::{ClusterState, ClusterViews, Member, MemberRole, Name, NodeS
 use super::availability::Availability;
 use super::commits::Commits;
 use super::difference::first_difference;
-use super::fault::{ClusterFault, NodeFault};
+use super::fault::{ClusterFault, NodeFault, of_leaders};
 use super::links::Links;
 use super::node_faults::{NodeFaults, node_faults};
 use crate::kurrentdb::cluster::derive_state;
@@ -181,8 +181,8 @@ fn lone_leader_fault(state: &ClusterState) -> Option<(Name, NodeFault)> {
     let (Some(leader), Some(_)) = (state.leader(), &state.lone_leader) else { return None };
     let responds = |name: &&Name| state.node(name).is_some_and(|node| node.presence == Presence::Up);
     let unreached = leader.unreached_peers.iter().filter(responds).cloned().collect();
-    let remedy = crate::kurrentdb::safeguard::check_majority(state, std::slice::from_ref(&leader.name));
-    Some((leader.name.clone(), NodeFault::NoMajority { remedy, unreached }))
+    let trouble = Box::new(of_leaders(state, std::slice::from_ref(&leader.name), state.size.is_assumed()));
+    Some((leader.name.clone(), NodeFault::NoMajority { trouble, unreached }))
 }
 
 fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>, state: &ClusterState) -> Option<ClusterFault> {

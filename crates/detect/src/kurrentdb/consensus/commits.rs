@@ -3,9 +3,9 @@
 //! A leader keeps its role while its disk hangs. On an idle cluster, the fault becomes visible only after a client has
 //! tried to write.
 
-use tidegate_event::{Name, ViewErrorKind};
+use tidegate_event::Name;
+use tidegate_event::internal::{Sign, Trouble};
 
-use super::fault::failure_remedy;
 use super::words::{list, machines, with_verb};
 use crate::figure::elapsed;
 
@@ -93,26 +93,29 @@ impl Stop {
         }
     }
 
-    /// Returns the next step.
-    pub(super) fn remedy(&self, is_single_node: bool) -> String {
+    /// Returns the trouble, with the next steps.
+    pub(super) fn trouble(&self, has_one_voter: bool) -> Trouble {
         let disks = check_disks(&self.nodes);
-        let start = match self.down.as_slice() {
-            [] => String::new(),
-            down => format!(" {}", failure_remedy(ViewErrorKind::Refused, down)),
-        };
-        match self.cause {
-            _ if is_single_node => format!("{disks} If it does not recover, restart KurrentDB."),
+        let mut checks = vec![Name::from(&*disks)];
+        let afterwards = match self.cause {
+            _ if has_one_voter => Some("If it does not recover, restart KurrentDB."),
             StopCause::LeaderWriter | StopCause::Leader if self.down.is_empty() => {
-                format!("{disks} If it does not recover, stop KurrentDB there, so that another node leads.")
+                Some("If it does not recover, stop KurrentDB there, so that another node leads.")
             }
-            StopCause::LeaderWriter | StopCause::Leader => format!(
-                "{disks}{start} If the leader does not recover, stop it once the other nodes run, so that one of them leads."
-            ),
+            StopCause::LeaderWriter | StopCause::Leader => {
+                Some("If the leader does not recover, stop it once the other nodes run, so that one of them leads.")
+            }
             StopCause::FollowerWriters => {
-                format!("{disks}{start} Writes continue when a majority of the nodes can flush.")
+                checks = vec![format!("{disks} Writes continue when a majority of the nodes can flush.").into()];
+                None
             }
-            StopCause::Replication => format!("{disks} Then check the replication port (1112) of the leader.{start}"),
-        }
+            StopCause::Replication => {
+                checks.push("Then check the replication port (1112) of the leader.".into());
+                None
+            }
+        };
+        let sign = if self.down.is_empty() { Sign::Running } else { Sign::Silent };
+        Trouble { checks, afterwards: afterwards.map(Into::into), ..Trouble::new(sign, self.down.clone()) }
     }
 }
 

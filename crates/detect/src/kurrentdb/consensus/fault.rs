@@ -1,21 +1,22 @@
 //! The faults that a round of gossip can show, and their texts.
 
-use tidegate_event::internal::host;
-use tidegate_event::{Name, ViewError, ViewErrorKind};
+use tidegate_event::internal::{Sign, Trouble, host};
+use tidegate_event::{ClusterState, Name, ViewError, ViewErrorKind};
 
 use super::commits::check_disks;
 use super::words::{list, machines, with_verb};
 use crate::figure::elapsed;
-use crate::kinds::commands::{ERRORS, STATUS};
-use crate::kurrentdb::start::{START_IT, START_ON};
+use crate::kinds::commands::ERRORS;
 use crate::remedy::{plain_name, repair_replication};
 
 /// The first state of a node. It lasts for minutes with a large database.
 pub(super) const STARTING: &str = "Initializing";
 /// The states in which a node has not looked for its peers yet.
 pub(super) const FIRST_STATES: [&str; 2] = [STARTING, "DiscoverLeader"];
-pub(super) const CHECK_MEMBERS: &str =
+pub(crate) const CHECK_MEMBERS: &str =
     "Check that more than half of the voting members run, and the network between them.";
+/// The advice for a leader whose followers may be a majority, because the cluster has become smaller.
+pub(crate) const SET_SIZE: &str = " If that port is open, set `expected_nodes` to the `ClusterSize` of the nodes.";
 
 /// A problem of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,7 +69,7 @@ pub(super) enum NodeFault {
     FalseLeader,
     /// It stays the leader, but lists no majority as its followers.
     NoMajority {
-        remedy: String,
+        trouble: Box<Trouble>,
         /// The nodes that respond, although it does not list them as alive.
         unreached: Vec<Name>,
     },
@@ -218,44 +219,43 @@ impl NodeFault {
         }
     }
 
-    /// Returns the next step.
-    pub(super) fn remedy(&self, node: &Name, is_single_node: bool) -> String {
-        let keep_others = if is_single_node { "" } else { " Keep the other nodes running." };
+    /// Returns the trouble, with the next step. `do_others_lead`: the writes depend on the other nodes.
+    pub(super) fn trouble(&self, node: &Name, do_others_lead: bool) -> Trouble {
+        let keep_others = if do_others_lead { " Keep the other nodes running." } else { "" };
         let name = plain_name(node);
         let machine = host(&name);
+        let with_sign = |sign| Trouble::new(sign, [node.clone()]);
+        let repair = |text: String| with_sign(Sign::Running).with_repair(text);
+        let guess = |text: String| Trouble { guess: Some(text.into()), ..with_sign(Sign::Running) };
         match self {
-            Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
-            Self::StuckAndRefusing => repair_replication(&name),
-            Self::Missing => format!("{START_ON}{machine}."),
-            Self::Surplus { .. } => format!(
+            Self::Unreadable { error, .. } => of_failure(error.kind, std::slice::from_ref(node)),
+            Self::Dead { .. } => with_sign(Sign::Silent),
+            Self::Missing => with_sign(Sign::Missing),
+            Self::Surplus { .. } => with_sign(Sign::Surplus).with_afterwards(format!(
                 "Starting {name} cannot help yet. To keep it, finish the resize or replacement, or raise ClusterSize on all \
                  nodes."
-            ),
-            Self::Waiting => CHECK_MEMBERS.to_owned(),
-            Self::Joining => "Wait: a node usually joins within seconds.".to_owned(),
-            Self::NoMajority { remedy, .. } => remedy.clone(),
-            Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => format!(
-                "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
-            ),
-            Self::Dead { .. } => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
-            Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(
-                "Check the network from {name} to {}, also the replication port, and their certificates.",
-                list(others)
-            ),
-            Self::SeedsOnly | Self::NotInOwnView => {
-                format!(
-                    "On {machine}, check GossipSeed or ClusterDns, the address that the node advertises, and port 2113."
-                )
-            }
-            Self::Rebuilding { .. } => format!(
+            )),
+            Self::NoMajority { trouble, .. } => Trouble::clone(trouble),
+            Self::StuckAndRefusing => repair(repair_replication(&name)),
+            Self::Rebuilding { .. } => repair(format!(
                 "Do not restart {name}: it would repeat a part of the work. A large database needs hours, and the progress \
                  pauses during index merges.{keep_others}"
-            ),
-            Self::BlockedWriter { .. } => {
-                format!("{}{keep_others}", check_disks(std::slice::from_ref(node)))
-            }
+            )),
+            Self::BlockedWriter { .. } => repair(format!("{}{keep_others}", check_disks(std::slice::from_ref(node)))),
+            Self::Waiting => guess(CHECK_MEMBERS.to_owned()),
+            Self::Joining => guess("Wait: a node usually joins within seconds.".to_owned()),
+            Self::Unsettled { state } if &**state == "ReadOnlyLeaderless" => guess(format!(
+                "On {machine}, check that GossipSeed or ClusterDns leads to the current voting nodes. Read the errors: {ERRORS}"
+            )),
+            Self::CutOff { others } | Self::BrokenLink { others, .. } => with_sign(Sign::Running).with_afterwards(format!(
+                "Check the network from {name} to {}, also the replication port, and their certificates.",
+                list(others)
+            )),
+            Self::SeedsOnly | Self::NotInOwnView => with_sign(Sign::Running).with_afterwards(format!(
+                "On {machine}, check GossipSeed or ClusterDns, the address that the node advertises, and port 2113."
+            )),
             Self::Unsettled { .. } | Self::Leaderless { .. } | Self::FalseLeader | Self::Restarting { .. } => {
-                format!("Read the errors on {machine}: {ERRORS}")
+                guess(format!("Read the errors on {machine}: {ERRORS}"))
             }
         }
     }
@@ -309,7 +309,7 @@ impl ClusterFault {
 }
 
 /// Returns whether a node that fails in this way has sent nothing, so that it may be down.
-pub(super) fn is_silent(kind: ViewErrorKind) -> bool {
+pub(crate) fn is_silent(kind: ViewErrorKind) -> bool {
     matches!(kind, ViewErrorKind::Refused | ViewErrorKind::TimedOut)
 }
 
@@ -326,10 +326,9 @@ pub(super) fn failure(kind: ViewErrorKind) -> &'static str {
     }
 }
 
-/// Returns the next step for nodes whose requests fail.
-pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
-    let machines = machines(nodes);
-    match kind {
+/// Returns the trouble of nodes whose requests fail.
+pub(super) fn of_failure(kind: ViewErrorKind, nodes: &[Name]) -> Trouble {
+    let repair = match kind {
         ViewErrorKind::Tls => format!("Check the certificate of {}, and `ca_file` of the source.", list(nodes)),
         ViewErrorKind::Unauthorized => {
             "Correct `credentials` or `bearer_token` of the source, then run `tidegate check --probe`.".to_owned()
@@ -337,7 +336,19 @@ pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
         ViewErrorKind::Malformed | ViewErrorKind::ForeignCluster => {
             format!("Check which program listens at {}, and correct `nodes` of the source.", list(nodes))
         }
-        ViewErrorKind::Unavailable => format!("Read the errors on {machines}: {ERRORS}"),
-        _ => format!("Check the server on {machines}: {STATUS}. {START_IT}"),
+        ViewErrorKind::Unavailable => format!("Read the errors on {}: {ERRORS}", machines(nodes)),
+        _ => return Trouble::new(Sign::Silent, nodes.iter().cloned()),
+    };
+    Trouble::default().with_repair(repair)
+}
+
+/// Returns the trouble of leaders without a visible majority. The gossip does not show whether one runs alone, or is cut off.
+pub(super) fn of_leaders(state: &ClusterState, leaders: &[Name], may_have_shrunk: bool) -> Trouble {
+    if !matches!(leaders, [leader] if state.has_follower(leader)) {
+        return Trouble::new(Sign::Leaders { may_have_shrunk }, leaders.iter().cloned());
     }
+    let set_size = if may_have_shrunk { SET_SIZE } else { "" };
+    let leader = list(leaders);
+    let repair = format!("Keep {leader} and its followers running, and check port 2113 between the nodes.{set_size}");
+    Trouble::default().with_repair(repair)
 }

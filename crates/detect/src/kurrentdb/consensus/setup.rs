@@ -1,5 +1,6 @@
 //! The warnings about a cluster that tidegate cannot see completely.
 
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{ClusterState, Name, Presence, Resource, Severity};
 
 use super::ClusterConsensus;
@@ -7,7 +8,7 @@ use super::edits::Edits;
 use super::words::list;
 use crate::IssueDetails;
 use crate::figure::capitalized;
-use crate::kurrentdb::safeguard;
+use crate::kurrentdb::plan::{self, Scope};
 use crate::sequence::Span;
 
 /// A problem with the monitoring of a cluster. Alerts, reports and commands use the same texts.
@@ -76,6 +77,12 @@ impl SetupWarning {
         }
     }
 
+    /// Returns the trouble behind its `remedy`. That of a list of differences has the plan for the members.
+    pub(super) fn trouble(self, state: &ClusterState, remedy: &Name) -> Trouble {
+        let lists_differences = self == Self::Nodes || (self == Self::Size && state.size.contradiction().is_some());
+        if lists_differences { Trouble::new(Sign::Planned, []) } else { Trouble::default().with_repair(remedy.clone()) }
+    }
+
     /// Returns the cause with which its issue closes.
     pub(super) fn recovery(self, state: &ClusterState) -> String {
         match self {
@@ -106,8 +113,11 @@ fn differences(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails>
         (format!("The configured addresses of {cluster} differ from its nodes"), alternative)
     };
     let steps = steps.join(", ");
-    let remedy = match safeguard::for_members(state) {
-        Some(advice) => format!("{advice} If the cluster is to stay as it is, {steps}, and reload."),
+    let remedy = match plan::without_troubles(state, &Scope::members(state)).form() {
+        Some(mut form) => {
+            form.text(format!("If the cluster is to stay as it is, {steps}, and reload."));
+            form.finish()
+        }
         None => format!("{}, and reload.{alternative}", capitalized(&steps)),
     };
     Some(IssueDetails::new(Severity::Warning, summary).with_cause(causes.join(" ")).with_remedy(remedy))
@@ -153,7 +163,9 @@ fn doubt(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails> {
     };
     let details = IssueDetails::new(Severity::Warning, format!("Nodes of {cluster} may be missing"))
         .with_cause(format!("{sign} tidegate cannot read the server's ClusterSize."))
-        .with_remedy("Set `expected_nodes` to the ClusterSize of the nodes. Until then, do not stop any node.");
+        .with_remedy(
+            "Set `expected_nodes` to the ClusterSize of the nodes. Until then, do not stop a node that has its data.",
+        );
     Some(details)
 }
 

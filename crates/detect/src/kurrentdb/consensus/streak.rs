@@ -12,7 +12,7 @@ pub(super) struct Streak {
     good: Sequence,
     /// The fault in the last round.
     #[serde(skip)]
-    pub(super) details: Option<Box<crate::IssueDetails>>,
+    pub(super) alert: Option<Box<super::Alert>>,
     /// Whether that fault is too new to be more than an observation.
     #[serde(skip)]
     pub(super) is_brief: bool,
@@ -40,7 +40,7 @@ impl Streak {
 
     /// Adds a round without a fault. Returns whether there was none for `span`.
     pub(super) fn add_good(&mut self, at: i64, span: Span) -> bool {
-        self.details = None;
+        self.alert = None;
         self.good.extend(at, span)
     }
 

@@ -22,7 +22,7 @@ pub(crate) fn list(names: &[Name]) -> String {
 }
 
 /// Joins the hosts of nodes.
-pub(super) fn machines(nodes: &[Name]) -> String {
+pub(crate) fn machines(nodes: &[Name]) -> String {
     let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
     machines.dedup();
     list(&machines)

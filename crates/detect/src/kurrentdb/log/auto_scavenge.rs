@@ -6,14 +6,19 @@ use tidegate_event::{LogRecord, Name, Severity};
 
 use super::plugin::{Failure, Plugin, Sign};
 use super::{LoggedIssue, is_interrupted, is_start};
-use crate::remedy::SCAVENGE_NEEDS;
+use crate::remedy::{Form, SCAVENGE_NEEDS};
 
 pub(super) const PLUGIN: Plugin =
     Plugin { kind: "auto-scavenge-failed", severity: Severity::Warning, remedy, failure, retry: |_| None, recovery };
 
 fn remedy() -> Name {
-    let restart = "Read the exception in the log, then restart the node. In a cluster, first run `tidegate health --ok-to-stop NODE`.";
-    format!("{restart} Until the restart, start scavenges by hand. Each {SCAVENGE_NEEDS}.").into()
+    Form::numbered()
+        .action("Read the exception in the log.")
+        .action(format!("Until the node restarts, start scavenges by hand. Each {SCAVENGE_NEEDS}."))
+        .action("In a cluster, check that the node may stop: `tidegate health --ok-to-stop NODE`")
+        .action("Restart the node, in a cluster only if the check approves.")
+        .finish()
+        .into()
 }
 
 fn failure(record: &LogRecord, _is_open: bool) -> Option<Failure> {

@@ -28,7 +28,7 @@ pub(super) enum Aftermath {
     Crash,
     FullDisk,
     FullHeap,
-    /// The node has deleted records that it had indexed. Few real losses log that they were committed.
+    /// The node had to delete records that it had indexed, and may have refused. Few real losses log that they were committed.
     DeletedEvents,
     /// It has deleted only records that it had not indexed.
     DeletedTail,
@@ -43,8 +43,8 @@ impl Aftermath {
             Self::FullDisk => "Check that the node's volume now has enough room (`df -h`).".to_owned(),
             Self::FullHeap => format!("The same crash can happen again. {MORE_MEMORY}"),
             Self::DeletedEvents => format!(
-                "The deleted events may have been acknowledged, so check the latest writes of your clients. To restore events \
-                 from a copy, follow {RECOVERY}. {enable}"
+                "If the node has deleted its events, they may have been acknowledged, so check the latest writes of your clients. \
+                 To restore events from a copy, follow {RECOVERY}. {enable}"
             ),
             Self::DeletedTail => enable.to_owned(),
         })

@@ -1,13 +1,14 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::comeback::Aftermath;
-use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
+use super::outage::{Outages, Problem, Relation, Settings, StateTrouble, outage_detector};
 use super::shutdown::Shutdowns;
-use crate::kinds::commands::{RECOVERY, STATUS};
-use crate::remedy::{MORE_MEMORY, NEW_LICENSE, OUT_OF_MEMORY, Target, WriteRemedy, replace_data};
+use super::storage::damage;
+use crate::remedy::{MORE_MEMORY, NEW_LICENSE, OUT_OF_MEMORY, Target};
 use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
@@ -55,14 +56,7 @@ impl NodeFatal {
 
     /// Returns the default settings.
     pub fn builder() -> NodeFatalBuilder {
-        let settings = Settings::new(|target| {
-            let node = target.node();
-            format!(
-                "Check whether {node} is running again ({STATUS}). Read the exception and the log lines before it, \
-                 and remove the cause. Then start the node if it has stopped."
-            )
-        });
-        NodeFatalBuilder { settings }
+        NodeFatalBuilder { settings: Settings::new(remove_cause) }
     }
 }
 
@@ -74,8 +68,8 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
         return None;
     }
     let text = |part| mentions(record, part);
-    let (cause, remedy): (_, Option<WriteRemedy>) = if is_license {
-        ("The node shut down because of its license", Some(|_| NEW_LICENSE.to_owned()))
+    let (cause, trouble): (_, Option<StateTrouble>) = if is_license {
+        ("The node shut down because of its license", Some(new_license))
     } else if text("MaxTruncation is set") {
         (TOO_MANY_EVENTS, Some(keep_events))
     } else if text("the disk was full") || text("No space left on device") {
@@ -83,9 +77,9 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     } else if text(OUT_OF_MEMORY) {
         (FULL_HEAP, Some(add_memory))
     } else if text(VERIFICATION) {
-        (DAMAGED_CHUNK, Some(replace_data))
+        (DAMAGED_CHUNK, Some(damage))
     } else if text("BadChunkInDatabaseException") {
-        (UNREADABLE_CHUNK, Some(replace_data))
+        (UNREADABLE_CHUNK, Some(damage))
     } else {
         (explain(record), None)
     };
@@ -96,7 +90,7 @@ fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     };
     let summary = if is_license { "License error" } else { "Fatal error" };
     let aftermath = (!exits).then(|| aftermath(cause));
-    Some(Problem { severity: Severity::Critical, summary, cause, remedy, aftermath, relation })
+    Some(Problem { severity: Severity::Critical, summary, cause, trouble, aftermath, relation })
 }
 
 /// Returns the problem in a line that was held back as a crash.
@@ -120,18 +114,27 @@ fn aftermath(cause: &str) -> Aftermath {
     }
 }
 
-fn keep_events(_: &Target<'_>) -> String {
-    format!("Do not raise `MaxTruncation` yet: the node may have the last copy of lost events. Follow {RECOVERY}.")
+pub(super) fn remove_cause(target: &Target<'_>) -> Trouble {
+    let repair = "Read the exception and the log lines before it, and remove the cause.";
+    target.trouble(Sign::Crash { may_run: true }).with_repair(repair)
 }
 
-fn free_space(_: &Target<'_>) -> String {
-    "Free space on the node's full volume (`df -h`), or enlarge it. Never delete database files. Then start the node if it has \
-     stopped."
-        .to_owned()
+pub(super) fn new_license(target: &Target<'_>) -> Trouble {
+    target.trouble(Sign::Crash { may_run: false }).with_repair(NEW_LICENSE)
 }
 
-fn add_memory(target: &Target<'_>) -> String {
-    format!("{MORE_MEMORY} Then start {} if it has stopped ({STATUS}).", target.node())
+pub(super) fn keep_events(target: &Target<'_>) -> Trouble {
+    let repair = "Do not raise `MaxTruncation` yet: the node may have the last copy of lost events.";
+    target.trouble(Sign::Refusal).with_repair(repair)
+}
+
+pub(super) fn free_space(target: &Target<'_>) -> Trouble {
+    let repair = "Free space on the node's full volume (`df -h`), or enlarge it. Never delete database files.";
+    target.trouble(Sign::Crash { may_run: false }).with_repair(repair)
+}
+
+pub(super) fn add_memory(target: &Target<'_>) -> Trouble {
+    target.trouble(Sign::Crash { may_run: true }).with_repair(MORE_MEMORY)
 }
 
 fn mentions(record: &LogRecord, part: &str) -> bool {

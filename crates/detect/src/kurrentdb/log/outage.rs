@@ -1,18 +1,22 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
-use tidegate_event::{Event, LogRecord, Presence, Resource, Sample, Severity, Signal};
+use tidegate_event::internal::Trouble;
+use tidegate_event::{Event, LogRecord, Name, Presence, Resource, Sample, Severity, Signal};
 
 use super::comeback::{Aftermath, Work};
 use super::old_crashes::OldCrashes;
 use super::{
-    Clock, LogTruncation, LoggedIssue, MAX_NODES, NodeFatal, cut_line, fatal, is_from_database, quote, storage,
+    Clock, LogTruncation, LoggedIssue, MAX_NODES, NodeFatal, Reported, cut_line, fatal, is_from_database, quote,
+    storage,
 };
 use crate::clock::to_ms;
 use crate::common::Common;
 use crate::figure::{duration, on};
-use crate::remedy::{Remedy, WriteRemedy};
+use crate::kurrentdb::plan;
+use crate::remedy::Target;
 use crate::resources::Resources;
 use crate::{ClusterRound, ClusterRounds, Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
@@ -112,8 +116,13 @@ pub(super) struct Outages {
 pub(super) struct Settings {
     /// The time without another line after which the issue of a running node closes.
     pub(super) quiet: Duration,
-    pub(super) common: Common<Option<Severity>>,
+    pub(super) common: Common<Option<Severity>, Option<Name>>,
+    /// The trouble of a line without its own.
+    trouble: StateTrouble,
 }
+
+/// A function that states the trouble of a node.
+pub(super) type StateTrouble = fn(&Target<'_>) -> Trouble;
 
 /// A line that opens an issue.
 #[derive(Debug, Clone, Copy)]
@@ -123,8 +132,8 @@ pub(super) struct Problem {
     pub(super) summary: &'static str,
     /// The cause in words, before the quoted line.
     pub(super) cause: &'static str,
-    /// The remedy, if the default of the detector does not fit.
-    pub(super) remedy: Option<WriteRemedy>,
+    /// The trouble, if the default of the detector does not fit.
+    pub(super) trouble: Option<StateTrouble>,
     /// `None` if the line does not show it.
     pub(super) aftermath: Option<Aftermath>,
     pub(super) relation: Relation,
@@ -137,17 +146,17 @@ pub(super) enum Relation {
     New,
     /// Shortly after another line, it only repeats that one.
     Repeat,
-    /// Like a repeat, and it also precedes a worse line. So an open issue keeps its title, as it keeps its severity.
+    /// Like a repeat, and it also precedes a worse line. So an open issue keeps a worse title and cause, as it keeps its severity.
     Prelude,
     /// The process was already shutting down, so the cause of an open issue is the better one.
     Consequence,
 }
 
 impl Settings {
-    pub(super) fn new(remedy: WriteRemedy) -> Self {
+    pub(super) fn new(trouble: StateTrouble) -> Self {
         let quiet = Duration::from_mins(10);
         let stale_after = Duration::from_mins(5);
-        Self { quiet, common: Common::new(None, Remedy::command(remedy), stale_after) }
+        Self { quiet, common: Common::new(None, None, stale_after), trouble }
     }
 
     pub(super) fn build(
@@ -260,36 +269,39 @@ impl Outages {
         let earlier = self.nodes.get(&writer).map(|node| &node.state);
         let is_no_worse = earlier.and_then(|issue| issue.details.as_ref()).is_none_or(|old| old.severity >= severity);
         let line = quote(record);
-        let reason = format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default());
-        let summary = match earlier.and_then(|issue| issue.details.as_ref()) {
-            Some(old) if problem.relation == Relation::Prelude => old.summary.clone(),
-            _ => format!("{}{}", problem.summary, on(&writer)),
+        let trouble = problem.trouble.unwrap_or(self.settings.trouble)(&Target::of(&writer));
+        let mut new = Reported {
+            details: IssueDetails::new(severity, format!("{}{}", problem.summary, on(&writer)))
+                .with_cause(format!("{} {line}", problem.cause))
+                .with_remedy(remedy.clone().unwrap_or_else(|| plan::remedy(&trouble))),
+            reason: Some(format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default()).into()),
+            trouble: Some(Arc::new(trouble)),
         };
-        let new = IssueDetails::new(severity, summary)
-            .with_cause(format!("{} {line}", problem.cause))
-            .with_remedy(remedy.for_cause(&writer, problem.remedy));
+        if let Some(old) = earlier.and_then(LoggedIssue::reported)
+            && problem.relation == Relation::Prelude
+            && old.details.summary != new.details.summary
+        {
+            (new.details.summary, new.details.cause, new.reason) = (old.details.summary, old.details.cause, old.reason);
+        }
         let unresolved = earlier.filter(|issue| issue.returned.remark.is_none());
-        let former = unresolved.and_then(|issue| Some((issue, issue.details.clone()?, self.aftermath(issue))));
+        let former = unresolved.and_then(|issue| Some((issue.reported()?, self.aftermath(issue))));
         let is_crash = match problem.aftermath {
             Some(Aftermath::Damage) => false,
             Some(Aftermath::FullHeap) => true,
-            _ => problem.remedy.is_none(),
+            _ => problem.trouble.is_none(),
         };
-        let (details, reason, aftermath) = match former {
-            None => (new, Some(reason.into()), problem.aftermath.unwrap_or_else(|| (self.aftermath)(problem.cause))),
-            Some((issue, old, left)) if problem.relation == Relation::Consequence && is_no_worse => {
-                (old, issue.reason.clone(), left)
-            }
+        let (reported, aftermath) = match former {
+            None => (new, problem.aftermath.unwrap_or_else(|| (self.aftermath)(problem.cause))),
+            Some((old, left)) if problem.relation == Relation::Consequence && is_no_worse => (old, left),
             // A further crash repairs no chunk.
-            Some((_, old, left @ Aftermath::Damage)) if is_crash => {
-                (IssueDetails { remedy: old.remedy, ..new }, Some(reason.into()), left)
+            Some((old, left @ Aftermath::Damage)) if is_crash => {
+                let details = IssueDetails { remedy: old.details.remedy, ..new.details };
+                (Reported { details, trouble: old.trouble, ..new }, left)
             }
-            Some((.., left @ Aftermath::Damage)) => (new, Some(reason.into()), left),
-            Some((.., left)) => (new, Some(reason.into()), problem.aftermath.unwrap_or(left)),
+            Some((_, left @ Aftermath::Damage)) => (new, left),
+            Some((_, left)) => (new, problem.aftermath.unwrap_or(left)),
         };
-        let repeats = problem.relation != Relation::New && is_no_worse;
-        let details = |evidence| IssueDetails { evidence, ..details };
-        self.nodes.failure(record, repeats, reason, details, findings);
+        self.nodes.failure(record, problem.relation != Relation::New && is_no_worse, reported, findings);
         self.edit(&writer, record.at, |issue| issue.aftermath = Some(aftermath));
     }
 
@@ -325,7 +337,7 @@ impl Outages {
     fn comeback(&mut self, resource: &Resource, round: &ClusterRound<'_>) -> Option<Finding> {
         let node = round.state.resolve(resource.node.as_ref()?)?;
         let left = self.aftermath(&self.nodes.get(resource)?.state).remedy()?;
-        let has_own_remedy = matches!(self.settings.common.remedy, Remedy::Text(_));
+        let has_own_remedy = self.settings.common.remedy.is_some();
         let work = Work { left: (!has_own_remedy).then_some(left), covers_stop: self.nodes.kind() == NodeFatal::KIND };
         let details = self.edit(resource, round.views.at, |issue| {
             let has_changed = issue.returned.observe(node, &round.state, work, round.views.at);

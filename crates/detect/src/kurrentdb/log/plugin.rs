@@ -85,15 +85,11 @@ impl PluginFailure {
         match (self.plugin.failure)(record, is_open) {
             Some(failure) if is_from_database(record) => {
                 let writer = self.nodes.writer(record);
-                let details = |evidence| IssueDetails {
-                    severity: self.severity,
-                    summary: format!("{}{}", failure.summary, on(&writer)),
-                    cause: format!("{} The node logged {}", failure.cause, quote(record)),
-                    remedy: self.remedy.clone(),
-                    evidence,
-                };
+                let details = IssueDetails::new(self.severity, format!("{}{}", failure.summary, on(&writer)))
+                    .with_cause(format!("{} The node logged {}", failure.cause, quote(record)))
+                    .with_remedy(self.remedy.clone());
                 let mut found = Vec::new();
-                self.nodes.failure(record, true, None, details, &mut found);
+                self.nodes.failure(record, true, details.into(), &mut found);
                 findings.extend(found.into_iter().map(|finding| finding.since(first_retry)));
             }
             None if is_open && is_from_database(record) => self.sign(Sign::Line(record), findings),

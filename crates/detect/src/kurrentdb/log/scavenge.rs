@@ -83,16 +83,10 @@ impl ScavengeFailed {
         }
         let writer = self.nodes.writer(record);
         if has_failed && !is_interrupted(record) {
-            let severity = self.severity;
-            let remedy = self.remedy.text_for(&writer);
-            let details = |evidence| IssueDetails {
-                severity,
-                summary: format!("Scavenge failed{}", on(&writer)),
-                cause: format!("The node logged the failure {}", quote(record)),
-                remedy,
-                evidence,
-            };
-            self.nodes.failure(record, false, None, details, findings);
+            let details = IssueDetails::new(self.severity, format!("Scavenge failed{}", on(&writer)))
+                .with_cause(format!("The node logged the failure {}", quote(record)))
+                .with_remedy(self.remedy.text_for(&writer));
+            self.nodes.failure(record, false, details.into(), findings);
             return;
         }
         let resolved = |issue: &mut LoggedIssue| {
@@ -110,8 +104,8 @@ impl ScavengeFailed {
 
 fn remedy(target: &Target<'_>) -> String {
     format!(
-        "Read the exception in the log of {}. A scavenge {SCAVENGE_NEEDS}. Once that holds, start it again, and it resumes \
-         where it stopped: `{}`",
+        "Read the exception in the log of {}, and fix its cause. A scavenge also {SCAVENGE_NEEDS}. Then start it again, and it \
+         resumes where it stopped: `{}`",
         target.node(),
         target.scavenge()
     )

@@ -1,28 +1,37 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::comeback::Aftermath;
-use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
+use super::outage::{Outages, Problem, Relation, Settings, StateTrouble, outage_detector};
 use super::{archive, is_interrupted};
-use crate::remedy::{MORE_MEMORY, OUT_OF_MEMORY, WriteRemedy, replace_data};
+use crate::remedy::{OUT_OF_MEMORY, Target};
 use crate::{DetectError, Detector, Finding};
 
 const DAMAGED_INDEX: &str = "The index is damaged and must be rebuilt, as the node logged";
 const INVALID_RECORD: &str = "A chunk of the database may be damaged: the node found an invalid record";
-const REBUILD: WriteRemedy = |_| "Let the node rebuild its index, and do not restart it in that time.".to_owned();
-const CHECK_POSITION: WriteRemedy = |_| {
-    "Check the saved position of the client. If the same read works on another node, check the disk of this one."
-        .to_owned()
+const REBUILD: StateTrouble = |target| {
+    target.trouble(Sign::Running).with_repair("Let the node rebuild its index, and do not restart it in that time.")
 };
-const CHECK_READ: WriteRemedy =
-    |_| "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`".to_owned();
-const ADD_MEMORY: WriteRemedy = |target| format!("The error shows no damage. {MORE_MEMORY} {}", target.check_restart());
-const RAISE_LIMIT: WriteRemedy = |_| {
-    "Raise HashCollisionReadLimit on each node, and restart them one by one. In a cluster, run \
-     `tidegate health --ok-to-stop NODE` before each restart."
-        .to_owned()
+const CHECK_POSITION: StateTrouble = |target| {
+    let repair =
+        "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
+    target.trouble(Sign::Running).with_repair(repair)
+};
+const CHECK_READ: StateTrouble = |target| {
+    let repair = "Read the exception in the log of the node. If it names a file, check the disk: `sudo dmesg -T`";
+    target.trouble(Sign::Running).with_repair(repair)
+};
+const ADD_MEMORY: StateTrouble = |target| {
+    target.trouble(Sign::Running).with_afterwards(format!("The error shows no damage. {}", target.add_memory()))
+};
+const RAISE_LIMIT: StateTrouble = |target| {
+    target.trouble(Sign::Running).with_afterwards(
+        "Raise HashCollisionReadLimit on each node. In a cluster, run `tidegate health --ok-to-stop NODE` before each restart. \
+         Restart the nodes one by one.",
+    )
 };
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
@@ -54,7 +63,7 @@ impl StorageErrors {
 
     /// Returns the default settings.
     pub fn builder() -> StorageErrorsBuilder {
-        StorageErrorsBuilder { settings: Settings::new(replace_data) }
+        StorageErrorsBuilder { settings: Settings::new(damage) }
     }
 }
 
@@ -63,7 +72,7 @@ fn problem(record: &LogRecord) -> Option<Problem> {
         return None;
     }
     let starts_with = |start| record.message.starts_with(start);
-    let (summary, cause, remedy) = if starts_with("Error during processing Read") {
+    let (summary, cause, trouble) = if starts_with("Error during processing Read") {
         return failed_read(record);
     } else if starts_with("ReadIndex is corrupted") && lacks_memory(record) {
         ("Index fails", "The node ran out of memory while it loaded its index", Some(ADD_MEMORY))
@@ -78,13 +87,13 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    Some(error(summary, cause, remedy))
+    Some(error(summary, cause, trouble))
 }
 
 /// Returns the problem of a failed read; `None` if the request was invalid, or the archive has failed.
 fn failed_read(record: &LogRecord) -> Option<Problem> {
     let exception = record.exception.as_deref().and_then(|text| text.lines().next()).unwrap_or_default();
-    let problem = |cause, remedy| error("Reads fail", cause, remedy);
+    let problem = |cause, trouble| error("Reads fail", cause, trouble);
     if is_interrupted(record) || archive::is_failed_read(record) || exception.contains("Read size too big") {
         None
     } else if lacks_memory(record) {
@@ -102,6 +111,12 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
     }
 }
 
+/// Returns the trouble of a damaged database.
+pub(super) fn damage(target: &Target<'_>) -> Trouble {
+    let repair = "Check the disk: `sudo dmesg -T`";
+    target.trouble(Sign::Damage { stop_check: target.stop_check().into() }).with_repair(repair)
+}
+
 /// Returns whether a problem is about damaged data.
 pub(super) fn is_damage(problem: &Problem) -> bool {
     [DAMAGED_INDEX, INVALID_RECORD].contains(&problem.cause)
@@ -111,10 +126,10 @@ fn lacks_memory(record: &LogRecord) -> bool {
     record.exception.as_ref().is_some_and(|exception| exception.contains(OUT_OF_MEMORY))
 }
 
-fn error(summary: &'static str, cause: &'static str, remedy: Option<WriteRemedy>) -> Problem {
+fn error(summary: &'static str, cause: &'static str, trouble: Option<StateTrouble>) -> Problem {
     // Each failed request logs a line.
     let (aftermath, relation) = (Some(aftermath(cause)), Relation::Repeat);
-    Problem { severity: Severity::Error, summary, cause, remedy, aftermath, relation }
+    Problem { severity: Severity::Error, summary, cause, trouble, aftermath, relation }
 }
 
 fn aftermath(_cause: &str) -> Aftermath {

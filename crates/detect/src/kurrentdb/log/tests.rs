@@ -189,7 +189,7 @@ fn describes_a_fatal_error() {
         cause(&findings[1]),
         "No other fatal error was seen for 10 min, and the node was running at 2023-11-14 22:23:20 UTC."
     );
-    assert!(details.remedy.starts_with("Give the node more memory"), "{}", details.remedy);
+    assert!(details.remedy.contains("). Give the node more memory"), "{}", details.remedy);
 }
 
 #[test]

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Sign, Trouble};
 use tidegate_event::{LogRecord, Severity, Signal};
 
 use super::comeback::Aftermath;
 use super::outage::{Outages, Problem, Relation, Settings, outage_detector};
-use crate::kinds::commands::{RECOVERY, START};
-use crate::kurrentdb::start::START_TWICE;
+use crate::remedy::Target;
 use crate::{DetectError, Detector, Finding};
 
 /// The `log-truncation` detector: finds nodes that must delete events which their leader does not have.
@@ -42,15 +42,7 @@ impl LogTruncation {
 
     /// Returns the default settings.
     pub fn builder() -> LogTruncationBuilder {
-        let settings = Settings::new(|target| {
-            let node = target.node();
-            format!(
-                "Disable the automatic restart of {node}, and copy its data and index directories before its next start, which \
-                 deletes the events. {START_TWICE} ({START}). If you need the events, or if it fails because of \
-                 `MaxTruncation`, follow {RECOVERY}."
-            )
-        });
-        LogTruncationBuilder { settings }
+        LogTruncationBuilder { settings: Settings::new(trouble) }
     }
 }
 
@@ -71,7 +63,11 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     let relation = if severity == Severity::Error { Relation::Prelude } else { Relation::New };
     let is_online = record.message.contains("ONLINE TRUNCATION");
     let aftermath = if is_online { Some(Aftermath::DeletedTail) } else { Some(aftermath(cause)) };
-    Some(Problem { severity, summary, cause, remedy: None, aftermath, relation })
+    Some(Problem { severity, summary, cause, trouble: None, aftermath, relation })
+}
+
+pub(super) fn trouble(target: &Target<'_>) -> Trouble {
+    target.trouble(Sign::Truncation)
 }
 
 fn aftermath(_cause: &str) -> Aftermath {

@@ -41,9 +41,10 @@ fn reload(before: [u64; 2], after: GroupDetails) -> Vec<Finding> {
 #[test]
 fn the_missing_messages_are_the_lasting_backlog_less_those_seen_since() {
     let after = GroupDetails { delivered: 5, ..waiting(10, 900) };
-    for (before, missing) in [([80, 100], 65.0), ([100, 80], 45.0)] {
-        assert_eq!(details(&reload(before, after)[0]).evidence[0].value.to_bits(), f64::to_bits(missing));
-    }
+    assert_eq!(details(&reload([80, 100], after)[0]).evidence[0].value.to_bits(), 65.0_f64.to_bits());
+    let draining = reload([100, 80], after);
+    assert!(cause(&draining[0]).contains("unknown, because the consumers were still working"), "{draining:?}");
+    assert!(details(&draining[0]).evidence.iter().all(|reading| !reading.name.contains("skipped")));
     let found = reload([80, 100], after);
     assert_eq!(
         details(&found[0]).summary,
@@ -76,7 +77,10 @@ fn only_a_missed_request_before_the_reload_raises_nothing() {
 fn each_kind_of_exposure_has_its_repair() {
     let stream = GroupDetails { is_live: true, checkpoint: Some(90), last_event: Some(95), ..GroupDetails::default() };
     let new = GroupDetails { buffered: 50, checkpoint: None, starts_at_end: true, ..stream };
-    for (exposed, words) in [(GroupDetails { retries: 20, ..stream }, "`$tb`"), (new, "create a second group that")] {
+    for (exposed, words) in [
+        (GroupDetails { retries: 20, ..stream }, "`$persistentsubscription-$all::archive-parked`"),
+        (new, "create a second group that"),
+    ] {
         let results = [exposed, exposed, stream, stream].into_iter().zip([1, 1, 2, 2]);
         let found =
             play(&mut SubscriptionSkipped::new(), 0, results.map(|(details, leader)| on_leader(leader, details)));

@@ -9,7 +9,7 @@ use super::round::SubscriptionRound;
 use crate::kinds::charts::{self, STALL_BACKLOG};
 use crate::kurrentdb::consumer_reading::GroupDetails;
 use crate::kurrentdb::lagging::CHECK_PROJECTION;
-use crate::remedy::Target;
+use crate::remedy::{Form, Target};
 
 /// The name of the backlog in the evidence of [`Problem::FallsBehind`].
 pub(super) const BACKLOG: &str = charts::BACKLOG;
@@ -141,10 +141,13 @@ impl Problem {
                 format!("Stop its consumers, and delete the group: `curl -u admin -f -X DELETE {group}`")
             },
             Self::Unread | Self::Faulted => |target| {
-                format!(
-                    "If its stream was deleted, delete the group. Otherwise read the leader's log, then restart all groups. {}",
-                    target.checked_reload("/subscriptions/restart")
-                )
+                let restart = target.post("/subscriptions/restart");
+                Form::numbered()
+                    .line("If its stream was deleted, only delete the group. If the stream exists:")
+                    .action("Read the leader's log.")
+                    .action(target.check_reload("A restart of the groups"))
+                    .action(format!("Only if no messages are at risk, restart all groups: `{restart}`"))
+                    .finish()
             },
         }
     }

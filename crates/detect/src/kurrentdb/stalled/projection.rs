@@ -9,7 +9,7 @@ use super::round::ProjectionRound;
 use crate::figure::distinct_percent;
 use crate::kinds::charts::STALL_BACKLOG;
 use crate::kinds::metrics::STOPPED_ENABLED;
-use crate::remedy::Target;
+use crate::remedy::{Form, Target};
 use crate::sequence::{Sequence, Span};
 
 /// How long a stalled projection must work, or stay stopped, after a restart. It first repeats the events since its checkpoint,
@@ -224,12 +224,21 @@ pub(super) fn restart(target: &Target<'_>) -> String {
 }
 
 fn resign(target: &Target<'_>) -> String {
-    format!(
-        "Look for errors of the projection in the leader's log. Then let another node start it as the new leader. {}",
-        target.checked_reload("/admin/node/resign")
-    )
+    Form::numbered()
+        .action("Look for errors of the projection in the leader's log.")
+        .action(target.check_reload("A new leader or a restart"))
+        .line("If there are other nodes, one of them can start the projection:")
+        .action(target.resign())
+        .line("If there is only one node:")
+        .action("Only if no messages are at risk, restart that node. Writes stop during the restart.")
+        .finish()
 }
 
 fn run_all(target: &Target<'_>) -> String {
-    format!("Set RunProjections to All on the leader, {}, and restart it. {}", target.node(), target.check_restart())
+    format!(
+        "Set RunProjections to All on the leader, {}. {}. {}",
+        target.node(),
+        target.check_restart(),
+        target.restart()
+    )
 }

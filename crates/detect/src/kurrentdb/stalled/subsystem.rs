@@ -6,7 +6,7 @@ use tidegate_event::Severity;
 
 use super::StalledBuilder;
 use crate::kinds::metrics::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
-use crate::remedy::{Remedy, Target};
+use crate::remedy::{Form, Remedy, Target};
 use crate::{DetectError, Figures, Measure, Rule, Threshold, Wording};
 
 /// The part in the resource of the issue for the projection subsystem.
@@ -30,12 +30,15 @@ pub(super) fn threshold(settings: &StalledBuilder) -> Result<Threshold, DetectEr
 }
 
 fn remedy(target: &Target<'_>) -> String {
-    format!(
-        "If there are other nodes, let the leader resign. {} Afterwards, check RunProjections on {}, and restart it. {}",
-        target.checked_reload("/admin/node/resign"),
-        target.node(),
-        target.check_restart()
-    )
+    let node = target.node();
+    Form::numbered()
+        .line("Do steps 1 and 2 only if there are other nodes.")
+        .action(target.check_reload("A new leader"))
+        .action(target.resign())
+        .action(format!("Check RunProjections on {node}. It must be System or All, as on any other node."))
+        .action(target.check_restart())
+        .action(target.restart())
+        .finish()
 }
 
 #[derive(Debug)]

@@ -99,7 +99,10 @@ async fn all_advice_protects_the_last_copy_until_it_has_joined() {
     let advice = format!("Disable the automatic restart of {}, and copy", site.blue.address(3));
     for kind in ["events-lost", "cluster-consensus", "node-fatal"] {
         let remedy = open(&site, kind).await.remove(0).remedy;
-        assert!(remedy.starts_with(&advice), "{kind}: {remedy}");
+        // The alerts about the crash list its repair too.
+        let first_step = format!("1. Disable the automatic restart of {}.\n2. Copy", site.blue.address(3));
+        assert!(remedy.starts_with(if kind == "events-lost" { &advice } else { &first_step }), "{kind}: {remedy}");
+        assert!(!remedy.contains("Start "), "{kind}: {remedy}");
     }
     let cursor = site.agent.handle().cursor("kurrentdb").await.expect("a running agent");
     let source = site.agent.source.clone().remembering(cursor.expect("a cursor"));
@@ -131,7 +134,7 @@ async fn the_advice_for_a_lone_leader_lasts_through_restarts_of_the_agent_and_it
 
     play(&mut site, Change::Death(0)).await;
     let remedy = open(&site, "cluster-unavailable").await.remove(0).remedy;
-    assert!(remedy.contains("Start all the others"), "the advice does not prolong an outage: {remedy}");
+    assert!(remedy.contains("Start all stopped nodes"), "the advice does not prolong an outage: {remedy}");
 }
 
 #[tokio::test(start_paused = true)]

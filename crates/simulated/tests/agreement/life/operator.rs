@@ -30,7 +30,10 @@ impl<'a> Operator<'a> {
     /// Carries out a remedy. With `postpones`, the operator leaves the recovery from a loss to a colleague.
     pub(super) async fn follow(&mut self, remedy: &str, postpones: bool) {
         let mut named = Vec::new();
-        for sentence in remedy.split(". ") {
+        let steps = remedy.lines().map(|line| line.trim_start_matches(char::is_numeric).trim_start_matches(". "));
+        for sentence in steps.flat_map(|step| step.split(". ")).filter(|it| !it.starts_with("Recovery guide:")) {
+            let sentence = sentence.strip_prefix("If it does not, ").unwrap_or(sentence);
+            let is_for_loss = sentence.starts_with("Then follow") || sentence.contains(":2113, follow");
             let hosts = hosts_in(sentence);
             if !hosts.is_empty() {
                 named = hosts.into_iter().map(|host| self.site.machine_at(host)).collect();
@@ -41,14 +44,15 @@ impl<'a> Operator<'a> {
                 }
                 Some(condition) if condition.contains("ClusterSize=1") => named.iter().any(|one| self.is_alone(*one)),
                 Some(_) => false,
-                None => !(sentence.starts_with("To restore") || (postpones && sentence.starts_with("Then follow"))),
+                None => !(sentence.starts_with("To restore") || (postpones && is_for_loss)),
             };
-            if is_met && sentence.contains("Recover a cluster") {
+            if is_met && (sentence.contains("Recover a cluster") || sentence.contains("recovery guide")) {
                 return self.recover(&named).await;
             }
             if is_met {
                 let had_writes = self.site.commits_writes().await;
-                self.carry_out(&sentence.to_lowercase(), &named).await;
+                self.carry_out(&sentence.to_lowercase(), &named, remedy.starts_with("1. ") || remedy.contains("\n1. "))
+                    .await;
                 if had_writes && !self.site.commits_writes().await {
                     self.errors.push("a remedy ends the writes");
                 }
@@ -56,13 +60,13 @@ impl<'a> Operator<'a> {
         }
     }
 
-    async fn carry_out(&mut self, sentence: &str, named: &[Host]) {
+    async fn carry_out(&mut self, sentence: &str, named: &[Host], is_list: bool) {
         let has = |words: &[&str]| words.iter().any(|word| sentence.contains(word));
         let blue = &self.site.blue;
         if has(&["no node", "do not "]) {
             return;
         }
-        if has(&["copy its data", "copy their data", "copy each node's data"]) {
+        if has(&["copy its data", "copy their data", "copy the data"]) {
             self.copies.extend(named.iter().map(|machine| blue.back_up(*machine)));
         }
         if has(&["port 2113", "the network"]) {
@@ -70,12 +74,16 @@ impl<'a> Operator<'a> {
         }
         let others = self.machines().filter(|machine| !named.contains(machine)).collect();
         let (stopping, starting): (Vec<Host>, Vec<Host>) = match () {
+            // No node of this cluster is empty.
+            () if sentence.starts_with("stop any node that is empty") => (Vec::new(), Vec::new()),
             () if sentence.starts_with("stop ") => (named.to_vec(), Vec::new()),
             () if sentence.starts_with("restart ") => (named.to_vec(), named.to_vec()),
             () if has(&["all nodes except"]) => (others, Vec::new()),
-            () if has(&["only the other nodes"]) => (Vec::new(), others),
+            () if has(&["start all other nodes, except "]) && has(&[", and those"]) => (Vec::new(), others),
             () if has(&["start it", "start the node", "start only"]) => (Vec::new(), named.to_vec()),
-            () if has(&["start all the others", "every node runs", "voting members run"]) => {
+            () if has(&["start all other nodes", "start all stopped nodes", "every node runs"])
+                || (has(&["voting members run"]) && !is_list) =>
+            {
                 (Vec::new(), self.machines().collect())
             }
             () => (Vec::new(), Vec::new()),

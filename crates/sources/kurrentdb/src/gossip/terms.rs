@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_detect::internal::safeguard::leader_without_follower;
+use tidegate_detect::internal::plan::leader_without_follower;
 use tidegate_detect::internal::{LEADER_PROOF, to_ms};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
-use tidegate_detect::internal::safeguard;
+use tidegate_detect::internal::plan;
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState};
 
 use super::info::Info;
@@ -105,9 +105,9 @@ fn even_voters(state: &ClusterState) -> Option<String> {
 
 fn dead_replicas(round: &Round) -> Option<String> {
     let names = &round.dead_replicas;
-    let safeguard = safeguard::for_copies(&round.state, names);
+    let for_copies = plan::for_copies(&round.state, names);
     let remedy =
-        safeguard.as_deref().unwrap_or("Start them, unless they were removed on purpose").trim_end_matches('.');
+        for_copies.as_deref().unwrap_or("Start them, unless they were removed on purpose").trim_end_matches('.');
     (!names.is_empty()).then(|| format!("lists dead read-only replicas: {}. {remedy}", names.join(", ")))
 }
 

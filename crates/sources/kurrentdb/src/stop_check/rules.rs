@@ -1,6 +1,6 @@
 //! Decides from a few successive states whether a node may stop.
 
-use tidegate_detect::internal::{SetupWarning, safeguard};
+use tidegate_detect::internal::{SetupWarning, plan};
 use tidegate_event::figure::bytes;
 use tidegate_event::internal::{host, is_name_of, short_host};
 use tidegate_event::{ClusterState, MemberRole, Name, NodeState, Presence, Resource};
@@ -13,11 +13,11 @@ const ELECTION: &str = "An election is running, or has just ended.";
 pub(super) fn judge(name: &str, first: &ClusterState, later: &[ClusterState]) -> StopCheck {
     let last = later.last().unwrap_or(first);
     // A script that stops a node also starts it again.
-    if let Some(advice) = find(name, last).ok().and_then(|node| safeguard::for_copies(last, node.names())) {
+    if let Some(advice) = find(name, last).ok().and_then(|node| plan::for_copies(last, node.names())) {
         return StopCheck { reasons: vec![advice], is_final: true, ..StopCheck::default() };
     }
     let mut check = judge_majority(name, first, later);
-    check.notes.extend(safeguard::for_members(last));
+    check.notes.extend(plan::for_members(last));
     check
 }
 

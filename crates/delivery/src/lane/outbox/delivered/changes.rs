@@ -24,7 +24,7 @@ impl Delivered {
         let issue = ended.waiting.issue();
         (self.accepted, self.accepted_order) = (Some((stamp.severity, at)), stamp.order);
         self.is_recovered = issue.is_some_and(IssueEvent::is_recovered);
-        self.circumstances = issue.map(|issue| issue.facts.circumstances()).unwrap_or_default();
+        self.circumstances = issue.map(|issue| issue.facts.circumstances().clone()).unwrap_or_default();
         self.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         self.mute = None;
         self.receipt = receipt.or(self.receipt.take());

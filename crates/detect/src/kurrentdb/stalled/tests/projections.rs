@@ -58,10 +58,11 @@ fn projection_that_does_not_start_opens() {
     let opened = in_status(&mut projection_detector(), 0..12, "Starting");
     assert_eq!(verdicts(&opened), ["660 met"]);
     assert_eq!(details(&opened[0]).summary, "Projection x on cluster orders is stuck in status Starting");
-    let ending = "new leader. That can skip waiting messages of persistent subscriptions, so first run \
-                  `tidegate health --cluster orders --ok-to-stop a`, with the address of the current leader. If no messages are at risk, run \
-                  `curl -u admin -f -d '{}' https://a/admin/node/resign`.";
-    assert!(details(&opened[0]).remedy.ends_with(ending), "{opened:?}");
+    let steps = "leader: `tidegate health --cluster orders --ok-to-stop a`\n\
+                 If there are other nodes, one of them can start the projection:\n\
+                 3. Only if no messages are at risk, let that leader resign: `curl -u admin -f -d '{}' https://a/admin/node/resign`\n\
+                 If there is only one node:\n";
+    assert!(details(&opened[0]).remedy.contains(steps), "{opened:?}");
 }
 
 #[test]

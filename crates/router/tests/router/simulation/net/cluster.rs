@@ -59,7 +59,7 @@ impl Cluster {
     }
 
     /// Returns a gossip round, and ends an election that has a majority.
-    pub(super) fn gossip(&mut self, now: DateTime<Utc>) -> [Signal; 2] {
+    pub(super) fn gossip(&mut self, voters: usize, now: DateTime<Utc>) -> [Signal; 2] {
         let running: Vec<usize> = (1..=3).map(|next| (self.leader + next) % 3).filter(|it| self.runs(*it)).collect();
         let has_majority = running.len() > 1;
         let leader = (has_majority && !self.is_electing).then_some(self.leader);
@@ -68,7 +68,7 @@ impl Cluster {
             self.leader = running.first().copied().unwrap_or_default();
         }
         let mut state = ClusterState::default();
-        state.size = ClusterSize::new(NODES.len(), SizeSource::Configured);
+        state.size = ClusterSize::new(voters, SizeSource::Configured);
         state.leaders.extend(leader.map(|leader| Name::from(NODES[leader])));
         state.nodes = (0..NODES.len()).map(|node| self.node(node, leader)).collect();
         let view = |node: &NodeState| {

@@ -296,7 +296,7 @@ impl Player {
         let (handle, now) = (self.handle(), self.clock.system_time());
         let mut signals: Vec<Signal> = Vec::new();
         if round.is_multiple_of(POLL) {
-            let gossip = self.cluster.gossip(now);
+            let gossip = self.cluster.gossip(if self.gossip == Gossip::ForRemarks { 1 } else { 3 }, now);
             signals.extend((self.gossip != Gossip::Missing).then_some(gossip).into_iter().flatten());
             signals.extend(self.cluster.samples(now));
         }

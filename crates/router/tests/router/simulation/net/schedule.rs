@@ -34,7 +34,8 @@ pub(super) struct Schedule {
 pub(super) enum Gossip {
     /// The router receives none, so no alert has a remark.
     Missing,
-    /// The router receives it, but has no detector for the consensus.
+    /// The router receives it, but has no detector for the consensus. Its size is 1, because a larger cluster without a leader
+    /// changes the plan, which is more than a remark.
     ForRemarks,
     ForAllDetectors,
 }

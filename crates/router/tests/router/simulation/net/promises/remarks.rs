@@ -44,7 +44,7 @@ fn remarks_change_nothing_in_rare_situations() {
 }
 
 #[test]
-fn a_member_that_leaves_with_a_borrowed_remedy_is_no_urgent_edit() {
+fn a_member_that_leaves_with_its_precautions_is_no_urgent_edit() {
     let pager = Destination { has_groups: true, ..Destination::new(ServiceKind::Pager) };
     let truncate = Node(0, Truncate { is_committed: false });
     let steps = [truncate, Node(0, Crash), Node(1, Crash), Wait(4), Node(0, Start), Wait(48)];
