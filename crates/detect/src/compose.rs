@@ -146,7 +146,7 @@ impl Composer {
         &self,
         key: &IssueKey,
         report: &Report,
-        open: impl Iterator<Item = Neighbour<'a>> + Clone,
+        open: &(impl Iterator<Item = Neighbour<'a>> + Clone),
     ) -> BTreeSet<Precaution> {
         let of = |report: &Report| self.advice(key, report, open.clone()).circumstances.precautions;
         report.without_remarks().iter().chain([report]).flat_map(of).collect()

@@ -18,7 +18,8 @@ impl Ledger {
         let counts = |other: &Neighbour<'_>| {
             !entry.has_former_words || self.open.get(other.key).is_some_and(|other| other.has_former_words)
         };
-        let mut present = self.composer.precautions(&entry.subject, &entry.report, self.neighbours(key).filter(counts));
+        let mut present =
+            self.composer.precautions(&entry.subject, &entry.report, &self.neighbours(key).filter(counts));
         let is_cluster_known = self.composer.cluster(key).is_some();
         let entry = self.open.get_mut(key)?;
         if entry.has_former_words {
