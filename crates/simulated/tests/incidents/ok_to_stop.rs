@@ -112,7 +112,8 @@ async fn replay(oracle: &Oracle, discover: bool) -> Vec<Check> {
         for &node in &oracle.nodes {
             checks.push(async move {
                 sleep_until(start + Duration::from_secs(began)).await;
-                let result = Box::pin(source.ok_to_stop(&format!("{network}{node}"))).await;
+                // The expected results are about the writes, and most recordings lack the details of the subscriptions.
+                let result = Box::pin(source.ok_to_stop_ignoring_subscriptions(&format!("{network}{node}"))).await;
                 Check { node, began, ended: start.elapsed().as_secs(), result }
             });
         }
