@@ -131,7 +131,7 @@ impl Composer {
             _ => {
                 let (plan, own, others) = troubles::plan(cluster, key, report, open);
                 // The words of a wrapper or of the configuration stay as they are, unless the cluster needs other steps.
-                if !plan.equals(&plan::alone(&own)) || own.custom.is_none() {
+                if own.custom.is_none() || !plan.equals(&plan::alone(&own)) {
                     advice.remedy = plan.words_with(&|nodes, text| self.for_nodes(key, nodes, &others, text)).into();
                 }
                 (advice.circumstances, advice.causes) = (plan.circumstances(), others.causes(key, plan.is_whole));
