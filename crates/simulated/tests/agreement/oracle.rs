@@ -195,7 +195,10 @@ impl Oracle<'_> {
             |works: &dyn Fn(usize) -> bool| others.iter().filter(|node| works(**node)).count() > plan.voters / 2;
         let (seems_safe, is_safe) =
             (has_majority(&|node| !self.is_blocked(node)), has_majority(&|node| !hung.contains(&node)));
+        // Only a user may read the subscriptions, which the stop of a leader can harm.
+        let is_unknown = plan.rights == Rights::NoUser && self.world.cluster.leaders().contains(&plan.target);
         if check.is_ok() {
+            self.require(!is_unknown, "yes for a leader whose subscriptions cannot be read");
             self.require_unless_disguised(seems_safe, "yes ends the writes");
             self.require(report.size.is_some(), "yes while the size is in doubt");
             if seems_safe && !is_safe {
@@ -207,8 +210,9 @@ impl Oracle<'_> {
             let has_crash_loop = check.reasons.iter().any(|reason| reason.contains("times in the last"));
             let starts =
                 plan.steps.iter().filter(|(step, _)| matches!(step, Step::Replacement(_) | Step::PowerFailure(_)));
+            let lacks_only_subscriptions = is_unknown && check.lacks_subscriptions && check.reasons.len() == 1;
             self.require(
-                !is_only_fault || (has_crash_loop && starts.count() >= 3),
+                !is_only_fault || lacks_only_subscriptions || (has_crash_loop && starts.count() >= 3),
                 "no, although all other nodes work",
             );
         }
