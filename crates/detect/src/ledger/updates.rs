@@ -224,8 +224,9 @@ fn needs_update(entry: &Entry, present: &Content, remark: &Content, trigger: Tri
         let has_new_advice = trigger == Trigger::Advice && *present.pager_remedy() != entry.last.for_pager().remedy;
         entry.pending.is_some() || has_new_advice
     } else {
-        // The former remedy may start a node whose trouble has ended, because that node runs now.
-        remark.composed.circumstances.precautions != entry.last.facts.circumstances().precautions
+        // The former remedy may start a node whose trouble has ended, because that node runs now. A comeback of the
+        // issue's own node changes the precautions too, but not those of a pager.
+        remark.pager_circumstances().precautions != PagerText::of(&entry.last).circumstances.precautions
     }
 }
 

@@ -24,6 +24,7 @@ fn pager_receives_the_same_requests_with_and_without_remarks() {
 #[test]
 fn remarks_change_nothing_in_rare_situations() {
     let (crash, acknowledge) = (Node(0, Crash), Click(0, 0, Response::Acknowledge));
+    let truncate = Node(1, Truncate { is_committed: false });
     for (situation, steps) in [
         ("an acknowledgement after a comeback", &[crash, Wait(2), Node(0, Start), Wait(8), acknowledge][..]),
         ("a relapse", &[crash, Wait(2), Node(0, Start), Wait(8), acknowledge, crash]),
@@ -36,6 +37,7 @@ fn remarks_change_nothing_in_rare_situations() {
             &[crash, Wait(2), Node(0, Start), Wait(8), Node(0, Stop), Wait(24), Elect, Wait(24), Reload, Wait(24)],
         ),
         ("a line that waits for its update", &[crash, Wait(1), crash, Wait(1), acknowledge]),
+        ("a further truncation", &[truncate, Wait(40), Node(1, Start), Wait(4), truncate, Wait(22)]),
     ] {
         for kind in [ServiceKind::Pager, ServiceKind::Email] {
             assert_eq!(violation(&Schedule::new(&[Destination::new(kind)], steps)), None, "{situation}");
