@@ -49,13 +49,16 @@ impl Memory {
     pub(super) async fn of(cluster: &KurrentDb, location: StateLocation<'_>) -> Self {
         let (StateLocation::Directory(dir) | StateLocation::Shared(dir)) = location else { return Self::None };
         let is_agent_stopped = !control::may_have_socket(dir);
-        let failure = match clusters::cursor(Some(dir), cluster).await {
-            _ if is_agent_stopped => "the agent is not running".to_owned(),
-            Ok(cursor) => return cursor.map_or(Self::None, Self::OfAgent),
-            Err(missing) => match missing.of_standby() {
-                Some(refusal) => return Self::OnOtherAgent(refusal.to_owned()),
-                None => missing.reason().to_owned(),
-            },
+        let failure = if is_agent_stopped {
+            "the agent is not running".to_owned()
+        } else {
+            match clusters::cursor(Some(dir), cluster).await {
+                Ok(cursor) => return cursor.map_or(Self::None, Self::OfAgent),
+                Err(missing) => match missing.of_standby() {
+                    Some(refusal) => return Self::OnOtherAgent(refusal.to_owned()),
+                    None => missing.reason().to_owned(),
+                },
+            }
         };
         if let StateLocation::Shared(_) = location {
             return Self::Unreadable(format!("{failure}; start it, or run the check on the active agent"));
