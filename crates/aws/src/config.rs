@@ -40,7 +40,6 @@ pub struct AwsConfig {
 /// crate needs `serde` and `tidegate-base`.
 ///
 /// It is a macro because with `#[serde(flatten)]` unknown keys would not be errors.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! aws_keys {
     (struct $name:ident { $($key:ident: $type:ty,)* }) => {

@@ -60,12 +60,10 @@ pub use builder::AwsBuilder;
 pub use config::AwsConfig;
 pub use connection::AwsConnection;
 pub use failure::AwsFailure;
-#[doc(hidden)]
 pub use flow::{Concurrency, Quota};
 pub use meaning::Meaning;
 pub use name::shorten;
 pub use outcomes::Outcomes;
 pub use refusals::{Part, RefusalStreak, Refusals};
-#[doc(hidden)]
 pub use registration::with_aws_setup;
 pub use service::{Operation, Service};

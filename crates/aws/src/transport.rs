@@ -14,7 +14,7 @@ use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::byte_stream::ByteStream;
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::author::Tenancy;
+use tidegate_base::Tenancy;
 use tidegate_http::internal::parse_date;
 use tidegate_http::{
     CutBody, HttpTransport, OptionalBody, Transport as _, TransportError, TransportErrorKind, TransportReason,

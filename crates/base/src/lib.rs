@@ -41,6 +41,7 @@ mod secret;
 pub mod setting;
 #[doc(hidden)]
 pub mod task;
+mod tenancy;
 #[cfg(feature = "encodings")]
 #[doc(hidden)]
 pub mod text;
@@ -56,6 +57,7 @@ pub use random::Random;
 #[doc(hidden)]
 pub use secret::SecretFiles;
 pub use secret::{Revealed, Secret, SecretError, SecretErrorKind};
+pub use tenancy::{Tenancy, is_public_address};
 #[cfg(feature = "time-zones")]
 pub use time_zone::TimeZone;
 pub use units::{parse_duration, parse_share, parse_size};

@@ -170,6 +170,33 @@ pub fn size<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<usize>,
     Ok(size.map(|size| usize::try_from(size.bytes()).unwrap_or(usize::MAX)))
 }
 
+/// Deserializes a setting that is text or another scalar. A configuration file can also name a variable with the text.
+///
+/// `visitor` receives the text, or a deserializer in `visit_newtype_struct`.
+///
+/// # Errors
+/// If the variable is not set, or `visitor` refuses the value.
+pub fn text_or_other<'de, D: Deserializer<'de>, V: Visitor<'de>>(
+    deserializer: D,
+    visitor: V,
+) -> Result<V::Value, D::Error> {
+    deserializer.deserialize_newtype_struct(marker::TEXT_OR_OTHER, visitor)
+}
+
+/// Deserializes a setting that is any value, or a reference to a secret such as `{ file = "token" }`.
+///
+/// `visitor` receives a reference as a map, from which a [`Secret`] deserializes. For other values, it receives a
+/// deserializer in `visit_newtype_struct`.
+///
+/// # Errors
+/// If the reference is invalid, or `visitor` refuses the value.
+pub fn secret_or_other<'de, D: Deserializer<'de>, V: Visitor<'de>>(
+    deserializer: D,
+    visitor: V,
+) -> Result<V::Value, D::Error> {
+    deserializer.deserialize_newtype_struct(marker::SECRET_OR_OTHER, visitor)
+}
+
 /// Deserializes one secret or a list of them, for `#[serde(deserialize_with = "…")]`.
 ///
 /// # Errors

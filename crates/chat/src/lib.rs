@@ -44,7 +44,6 @@
 mod builder;
 mod chat;
 mod conversation;
-#[doc(hidden)]
 pub mod destination;
 mod dialect;
 mod format;

@@ -1,8 +1,8 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{Escalation, WorstState, location, with_short_names};
 use tidegate_event::{
-    Acknowledgement, EpisodeId, Event, IssueEvent, Link, Name, Notification, Reading, Resource, Severity, figure, text,
+    Acknowledgement, EpisodeId, Escalation, Event, IssueEvent, Link, Name, Notification, Reading, Resource, Severity,
+    WorstState, figure, text,
 };
 
 use crate::Format;
@@ -163,14 +163,14 @@ impl Message {
 
     fn of_issue(issue: &IssueEvent, format: &Format) -> Self {
         let kind = format.line(issue.key.kind(), NAME);
-        let title = with_short_names(&issue.key, issue.title(), format.title);
+        let title = issue.key.shorten_title(issue.title(), format.title);
         let mut message = Self::with_title(issue.severity, [format.line(&title, format.title), kind.clone()]);
         message.thread = issue.episode.to_string();
         message.links = issue.links();
         message.links.retain(|link| link.url.len() <= format.link);
         message.links.truncate(MAX_LINKS);
         message.guide_command = issue.guide_command().map(|command| format.line(&command, COMMAND));
-        message.add_field("Where", resource(&location(issue), format));
+        message.add_field("Where", resource(&issue.location(), format));
         let changed_at = figure::time(issue.at);
         let change = if issue.is_moved() {
             "Moved".clone_into(&mut message.status);
@@ -203,7 +203,7 @@ impl Message {
             message.color = GREEN;
         }
         // The escalation comes last, but a long cause must leave room for it.
-        if let Some(escalation) = issue.facts.escalation() {
+        if let Some(escalation) = issue.escalation() {
             message.add_escalation(escalation, format);
         }
         message.add_texts(issue, format);
@@ -211,7 +211,7 @@ impl Message {
         message
     }
 
-    fn add_escalation(&mut self, Escalation { steps, command }: &Escalation, format: &Format) {
+    fn add_escalation(&mut self, Escalation { steps, command, .. }: &Escalation, format: &Format) {
         let step =
             |(at, integration): &(_, Name)| format!("{} at {}", format.line(integration, NAME), figure::time(*at));
         if !steps.is_empty() {
@@ -375,7 +375,7 @@ impl Part {
 }
 
 fn problem(issue: &IssueEvent) -> Option<&WorstState> {
-    if issue.is_closed() || issue.is_recovered() { issue.facts.problem() } else { None }
+    if issue.is_closed() || issue.is_recovered() { issue.worst_state() } else { None }
 }
 
 fn resource(resource: &Resource, format: &Format) -> String {

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use tidegate_event::internal::{Addressee, full};
 use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Name, Notification, Origin, Severity};
 use tidegate_router::routing::AddressInputs;
-use tidegate_router::{ISSUE_DIGEST, Integration, Route};
+use tidegate_router::{Integration, Route};
 use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Rate, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
 
@@ -152,7 +152,7 @@ impl Fields {
             .key
             .annotations()
             .value(Integration::AUDIENCE)
-            .filter(|_| issue.key.origin() == Origin::Own && **issue.key.kind() == *ISSUE_DIGEST);
+            .filter(|_| issue.key.origin() == Origin::Own && issue.key.is_digest());
         let mut fields = audience.map(|text| audience::decode(&self.declared, text)).unwrap_or_default();
         // A plain alert keeps its recipients and the fields with a fixed form, such as the priority.
         let is_plain = matches!(event, Event::Issue(issue) if issue.is_plain());

@@ -226,7 +226,7 @@ pub use report::Refused;
 pub use section::Section;
 pub use shared_state::SharedState;
 pub use source::ConfiguredSource;
-pub use tidegate_base::author::is_public_address;
+pub use tidegate_base::is_public_address;
 pub use tidegate_base::setting::{DurationConfig, PathConfig, SizeConfig};
 pub use units::RateConfig;
 #[doc(hidden)]

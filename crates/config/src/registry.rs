@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::de::DeserializeOwned;
-use tidegate_base::author::Tenancy;
+use tidegate_base::Tenancy;
 use tidegate_detect::Detector;
 use tidegate_event::internal::API_INTEGRATIONS_FAILING;
 use tidegate_event::internal::SETTING_UNUSABLE;

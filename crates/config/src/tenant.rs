@@ -8,7 +8,8 @@ mod json;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use tidegate_base::author::{Author, Tenancy};
+use tidegate_base::Tenancy;
+use tidegate_base::author::Author;
 use tidegate_base::setting::SECRET_FORMS;
 use tidegate_event::Name;
 use tidegate_router::Integration;

@@ -6,7 +6,7 @@ use tidegate_event::{
 use tidegate_sink::EventKinds;
 use tidegate_store::BulkKind;
 
-use crate::{ISSUE_DIGEST, MetricSelection, Policy, Route, RouteSettings, failed_integration, integration_of_group};
+use crate::{MetricSelection, Policy, Route, RouteSettings, failed_integration, integration_of_group};
 
 mod scope;
 
@@ -227,7 +227,7 @@ impl Subscription {
                 let is_other = integration_of_group(&issue.key).is_some_and(|owner| **owner != *integration);
                 is_other.then_some("it is a group of another integration")
             }
-            Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => {
+            Event::Issue(issue) if issue.key.is_digest() => {
                 let is_other = issue.key.resource().part.as_deref() != Some(integration);
                 is_other.then_some("it lists the issues of another integration")
             }

@@ -10,7 +10,6 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::addressee::Addressee;
@@ -22,7 +21,7 @@ use crate::remarks::{PagerText, Remark};
 use crate::responses::{GivenFor, Responses};
 use crate::steady::SteadyTimes;
 use crate::trouble::Trouble;
-use crate::{Acknowledgement, Guide, IssueEvent, Name, Notice, Stability};
+use crate::{Acknowledgement, Escalation, Guide, IssueEvent, Name, Notice, Stability};
 
 static NO_PARTS: LazyLock<Parts> = LazyLock::new(Parts::default);
 
@@ -164,17 +163,6 @@ pub struct Reported {
     pub remedy: Option<Name>,
 }
 
-/// The remaining steps of an issue that nobody has acknowledged.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Escalation {
-    /// When each integration receives the issue, the earliest first. No edit follows when one of them does.
-    ///
-    /// It lacks the integrations for which the issue is muted or inhibited, and so can be empty.
-    pub steps: Vec<(DateTime<Utc>, Name)>,
-    /// The command that acknowledges the episode, for a chat without a button or a link.
-    pub command: Option<String>,
-}
-
 impl Facts {
     pub(crate) fn new(published: Published) -> Self {
         let is_needed = published != NO_PARTS.published;
@@ -232,13 +220,8 @@ impl Facts {
         &self.composed().circumstances
     }
 
-    /// Returns the worst state of an own issue that has recovered or closed.
-    pub fn problem(&self) -> Option<&WorstState> {
-        self.published().problem.as_deref()
-    }
-
     pub fn set_problem(&mut self, problem: Option<WorstState>) {
-        if self.problem() != problem.as_ref() {
+        if self.published().problem.as_deref() != problem.as_ref() {
             self.published_mut().problem = problem.map(Arc::new);
         }
     }
@@ -268,17 +251,6 @@ impl Facts {
     pub fn memo_mut(&mut self) -> &mut Memo {
         &mut self.parts_mut().memo
     }
-
-    /// Returns the steps that a chat message announces.
-    pub fn escalation(&self) -> Option<&Escalation> {
-        self.presentation().escalation.as_deref()
-    }
-
-    pub fn set_escalation(&mut self, escalation: Option<Escalation>) {
-        if self.escalation() != escalation.as_ref() {
-            self.presentation_mut().escalation = escalation.map(Arc::new);
-        }
-    }
 }
 
 impl PartialEq for Facts {
@@ -289,6 +261,8 @@ impl PartialEq for Facts {
 
 #[cfg(test)]
 mod tests {
+    use chrono::DateTime;
+
     use super::*;
     use crate::remarks::Comeback;
     use crate::{EpisodeId, IssueKey, Resource, Severity};

@@ -3,7 +3,9 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::{IssueEvent, IssueState, Labels, Severity, time};
+use crate::kind::{Kind, TITLE};
+use crate::origin::BASE_LABELS;
+use crate::{IssueEvent, IssueKey, IssueState, Labels, Severity, time};
 
 /// The content of a group, for templates and webhooks. The annotations of the group's key are those that its alerts share.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -97,6 +99,25 @@ impl GroupContent {
 }
 
 impl GroupedAlert {
+    /// Returns an ID in the form of a [Prometheus fingerprint](Labels::fingerprint). `event` is the event that lists the alert.
+    ///
+    /// It leaves out the labels that can change while an issue of tidegate is open, such as `severity`.
+    pub fn fingerprint(&self, event: &IssueEvent) -> String {
+        if self.labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
+            return self.labels.fingerprint();
+        }
+        let kind = self.labels.value("alertname").and_then(|name| Kind::named(name));
+        let is_built_in = kind.is_some_and(|kind| !kind.needs_target())
+            && self.annotations.value(TITLE).is_none()
+            && self.labels.value("notification").is_none();
+        let key = &event.key;
+        let is_of_source = |name| key.source_labels().value(name).is_some() && key.extra_labels().value(name).is_none();
+        let is_stable =
+            |name| name != "severity" && (BASE_LABELS.contains(&name) || !(is_built_in || is_of_source(name)));
+        let labels = self.labels.iter().filter(|(name, _)| is_stable(&***name));
+        labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
+    }
+
     /// Returns the [labels that routes see](crate::IssueKey::routing_labels).
     pub fn routing_labels(&self) -> &Labels {
         self.routing_labels.as_ref().unwrap_or(&self.labels)
@@ -116,6 +137,13 @@ impl From<&IssueEvent> for GroupedAlert {
             expired: false,
             routing_labels: issue.key.stated().raised.then(|| issue.key.routing_labels(Some(issue.severity))),
         }
+    }
+}
+
+impl IssueKey {
+    /// Returns whether this is an `issue-digest`: the one alert that lists the issues above the storm limit.
+    pub fn is_digest(&self) -> bool {
+        **self.kind() == *Kind::DIGEST
     }
 }
 

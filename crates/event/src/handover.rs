@@ -11,6 +11,11 @@ impl IssueEvent {
     pub fn is_moved(&self) -> bool {
         self.facts.published().moved
     }
+
+    /// Returns whether this close has only the identity of its alert, because the present recipients may not read the issue.
+    pub fn is_without_text(&self) -> bool {
+        self.is_plain() && self.summary.is_empty()
+    }
 }
 
 /// Returns the close that ends the alert for `last` as [moved](IssueEvent::is_moved).
@@ -44,9 +49,4 @@ pub fn without_text(closed: &IssueEvent) -> IssueEvent {
     *bare.facts.memo_mut() = Memo::default();
     bare.facts.presentation_mut().full = Some(Arc::new(bare.clone()));
     bare
-}
-
-/// Returns whether an event is the result of [`without_text`].
-pub fn is_without_text(issue: &IssueEvent) -> bool {
-    issue.is_plain() && issue.summary.is_empty()
 }

@@ -6,20 +6,18 @@ pub use crate::addressee::Addressee;
 pub use crate::alias::with_agent;
 pub use crate::circumstances::{Circumstances, Precaution};
 pub use crate::cluster::Replication;
-pub use crate::encoded_labels::EncodedLabels;
-pub use crate::facts::{Composed, Escalation, Memo, Reported};
-pub use crate::handover::{is_without_text, to_moved, without_text};
+pub use crate::facts::{Composed, Memo, Reported};
+pub use crate::handover::{to_moved, without_text};
 pub use crate::hash::stable_hash;
 pub use crate::host_path::{has_host_path, without_host_paths};
 pub use crate::issue::{is_permanent, issue_bytes};
 pub use crate::issue_nodes::{
-    MACHINE_LABEL, configured_resource, location, node, node_names, nodes, share_node, with_node_address, with_nodes,
+    MACHINE_LABEL, configured_resource, node, node_names, nodes, share_node, with_node_address, with_nodes,
 };
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
     TITLE,
 };
-pub use crate::label_details::label_details;
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::link::web_address;
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
@@ -30,15 +28,13 @@ pub use crate::markers::{
     is_only_for_detectors, saturate,
 };
 pub use crate::node_name::{NodeAgent, Pod, has_port, host, is_name_of, is_same_node, may_be_same_node, short_host};
-pub use crate::onset::Onset;
 pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
-pub use crate::problem::{ProblemTimes, WorstState, magnitude, map_times, set_times};
+pub use crate::problem::{magnitude, map_times, set_times};
 pub use crate::remarks::{Comeback, PagerText, Remark};
 pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::responses::{Given, GivenFor, Owner};
 pub use crate::sample::Audience;
-pub use crate::short_title::with_short_names;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART, NODE_AGENT_PART};
 pub use crate::stability::{RECOVERED, is_subsiding};
 pub use crate::stated::{

@@ -8,17 +8,26 @@ use crate::{IssueEvent, IssueKey, Name, Resource};
 /// The label with the configured node, in an issue whose resource is a pod.
 pub const MACHINE_LABEL: &str = "machine";
 
-/// Returns the resource for the line `Where` of a message. The parts that only distinguish built-in issues are left out.
-pub fn location(issue: &IssueEvent) -> Resource {
-    let key = &issue.key;
-    match Kind::of(key).map(|kind| kind.part) {
-        Some(Part::Other | Part::Integration) => key.resource().without_part(),
-        _ => match key.resource().part.as_deref() {
-            Some(part) if issue.facts.composed().is_on_host => {
-                key.resource().clone().with_part(without_host_paths(part))
-            }
-            _ => key.resource().clone(),
-        },
+impl IssueEvent {
+    /// Returns the resource for the line `Where` of a message. The parts that only distinguish built-in issues are left out.
+    pub fn location(&self) -> Resource {
+        let key = &self.key;
+        match Kind::of(key).map(|kind| kind.part) {
+            Some(Part::Other | Part::Integration) => key.resource().without_part(),
+            _ => match key.resource().part.as_deref() {
+                Some(part) if self.facts.composed().is_on_host => {
+                    key.resource().clone().with_part(without_host_paths(part))
+                }
+                _ => key.resource().clone(),
+            },
+        }
+    }
+}
+
+impl IssueKey {
+    /// Returns the address of the polled node, if the issue is from a log that names that node in another way.
+    pub fn node_address(&self) -> Option<&Name> {
+        self.stated().node_address.as_ref()
     }
 }
 

@@ -2,31 +2,40 @@
 
 use crate::origin::BASE_LABELS;
 use crate::plain::{full, word};
-use crate::{IssueEvent, Labels, Name, text};
+use crate::{IssueEvent, IssueKey, Labels, Name, text};
 
 /// The longest name or value, in UTF-16 units.
 const TEXT: usize = 255;
 
-/// Returns the names and values of the source labels of an issue, except those for which `is_taken` is true.
-///
-/// Together they have at most `room` UTF-16 units; the longest labels are omitted first. The labels of a
-/// [plain](IssueEvent::is_plain) issue are short and ASCII.
-pub fn label_details(issue: &IssueEvent, room: usize, is_taken: impl Fn(&str) -> bool) -> Vec<(String, String)> {
-    let shorten = |name: &Name| if issue.is_plain() { word(name).to_string() } else { text::line(name, TEXT) };
-    let mut details: Vec<(String, String)> = source_labels(full(issue))
-        .iter()
-        .filter(|(name, _)| !BASE_LABELS.contains(&&***name) && !name.starts_with("__"))
-        .map(|(name, value)| (shorten(name), shorten(value)))
-        .filter(|(name, value)| !name.is_empty() && !value.is_empty() && !is_taken(name))
-        .collect();
-    let width = |(name, value): &(String, String)| name.encode_utf16().count() + value.encode_utf16().count();
-    details.sort_by_key(width);
-    let mut total = 0;
-    details.retain(|detail| {
-        total += width(detail);
-        total <= room
-    });
-    details
+impl IssueKey {
+    /// Returns the labels that the configuration sets for the resource. The [extra labels](Self::extra_labels) take precedence.
+    pub fn source_labels(&self) -> &Labels {
+        &self.stated().source_labels
+    }
+}
+
+impl IssueEvent {
+    /// Returns the names and values of the [source labels](IssueKey::source_labels) for the details of an alert.
+    ///
+    /// Together they have at most `room` UTF-16 units, and each at most 255. The longest labels are omitted first, and so are
+    /// those for which `is_taken` is true. The labels of a [plain](IssueEvent::is_plain) issue are short and ASCII.
+    pub fn labels_within(&self, room: usize, is_taken: impl Fn(&str) -> bool) -> Vec<(String, String)> {
+        let shorten = |name: &Name| if self.is_plain() { word(name).to_string() } else { text::line(name, TEXT) };
+        let mut details: Vec<(String, String)> = source_labels(full(self))
+            .iter()
+            .filter(|(name, _)| !BASE_LABELS.contains(&&***name) && !name.starts_with("__"))
+            .map(|(name, value)| (shorten(name), shorten(value)))
+            .filter(|(name, value)| !name.is_empty() && !value.is_empty() && !is_taken(name))
+            .collect();
+        let width = |(name, value): &(String, String)| name.encode_utf16().count() + value.encode_utf16().count();
+        details.sort_by_key(width);
+        let mut total = 0;
+        details.retain(|detail| {
+            total += width(detail);
+            total <= room
+        });
+        details
+    }
 }
 
 /// Returns the source labels with the values that routes see, or the shared labels of a group with a built-in alert.
@@ -36,7 +45,7 @@ fn source_labels(issue: &IssueEvent) -> Labels {
         return if origins.any(|origin| &**origin == "tidegate") { group.labels.clone() } else { Labels::new() };
     }
     let view = issue.label_view();
-    let labels = issue.key.stated().source_labels.iter();
+    let labels = issue.key.source_labels().iter();
     labels.filter_map(|(name, _)| Some((name.clone(), view.value(name)?.clone()))).collect()
 }
 
@@ -62,7 +71,7 @@ mod tests {
     }
 
     fn details(issue: &IssueEvent, room: usize) -> Vec<String> {
-        label_details(issue, room, |_| false).iter().map(|(name, value)| format!("{name}={value}")).collect()
+        issue.labels_within(room, |_| false).iter().map(|(name, value)| format!("{name}={value}")).collect()
     }
 
     #[test]

@@ -38,7 +38,6 @@ impl Labels {
     }
 
     /// Returns the same fingerprint as Prometheus: FNV-1a of the names and values, each followed by the byte 255.
-    #[doc(hidden)]
     pub fn fingerprint(&self) -> String {
         let bytes = self.iter().flat_map(<[&Name; 2]>::from).flat_map(|text| text.bytes().chain([0xff]));
         format!("{:016x}", stable_hash(bytes))

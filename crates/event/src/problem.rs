@@ -63,6 +63,11 @@ pub fn map_times(key: &mut IssueKey, convert: impl Fn(DateTime<Utc>) -> DateTime
 }
 
 impl IssueKey {
+    /// Returns the times of the problem, where they differ from those of its issue. They serialise as in the JSON form.
+    pub fn times(&self) -> ProblemTimes {
+        self.stated().times
+    }
+
     /// Sets when the problem began, for a finding that opens its issue later. It is not part of the identity.
     pub fn with_began_at(mut self, at: DateTime<Utc>) -> Self {
         self.stated_mut().times.began_at = Some(time::truncate(at));
@@ -107,7 +112,6 @@ impl IssueEvent {
     }
 
     /// Like [`since`](Self::since), for a message that is not edited as time passes. An open issue has only its start.
-    #[doc(hidden)]
     pub fn since_for_message(&self) -> String {
         if self.is_closed() { self.since() } else { figure::time(self.began_at()) }
     }
@@ -117,9 +121,14 @@ impl IssueEvent {
         magnitude(&self.evidence)
     }
 
+    /// Returns the worst state of an episode that has recovered or closed; `None` for groups and alerts of other programs.
+    pub fn worst_state(&self) -> Option<&WorstState> {
+        self.facts.published().problem.as_deref()
+    }
+
     /// Returns the worst [`value`](Self::value) of an episode that has recovered or closed.
     pub fn worst_value(&self) -> Option<&Reading> {
-        self.facts.problem()?.value.as_ref()
+        self.worst_state()?.value.as_ref()
     }
 }
 

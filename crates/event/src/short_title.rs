@@ -8,25 +8,29 @@ use crate::text;
 /// The fewest characters that remain of a node's name.
 const SHORTEST_NAME: usize = 16;
 
-/// Returns the `title` of a built-in issue with shorter node names, if it exceeds `limit`. It may still be too long.
-pub fn with_short_names(issue: &IssueKey, title: &str, limit: usize) -> String {
-    let excess = |title: &str| title.encode_utf16().count().saturating_sub(limit);
-    if excess(title) == 0 || Kind::of(issue).is_none() {
-        return title.to_owned();
-    }
-    let own = issue.resource().node.as_deref();
-    let shorten = |word: &str| {
-        let name = word.trim_end_matches([',', ';', ':']);
-        let is_node = has_port(name) || Some(name) == own;
-        if is_node { word.replacen(name, &without_domain(name), 1) } else { word.to_owned() }
-    };
-    let title = title.split(' ').map(shorten).collect::<Vec<_>>().join(" ");
-    match own.map(without_domain).filter(|name| excess(&title) > 0 && !name.is_empty()) {
-        Some(name) => {
-            let room = name.encode_utf16().count().saturating_sub(excess(&title));
-            title.replacen(&name, &text::line(&name, room.max(SHORTEST_NAME)), 1)
+impl IssueKey {
+    /// Returns the `title` of a built-in issue with shorter node names, if it exceeds `limit` UTF-16 units.
+    ///
+    /// The result may still be too long, so pass it to [`text::line`].
+    pub fn shorten_title(&self, title: &str, limit: usize) -> String {
+        let excess = |title: &str| title.encode_utf16().count().saturating_sub(limit);
+        if excess(title) == 0 || Kind::of(self).is_none() {
+            return title.to_owned();
         }
-        None => title,
+        let own = self.resource().node.as_deref();
+        let shorten = |word: &str| {
+            let name = word.trim_end_matches([',', ';', ':']);
+            let is_node = has_port(name) || Some(name) == own;
+            if is_node { word.replacen(name, &without_domain(name), 1) } else { word.to_owned() }
+        };
+        let title = title.split(' ').map(shorten).collect::<Vec<_>>().join(" ");
+        match own.map(without_domain).filter(|name| excess(&title) > 0 && !name.is_empty()) {
+            Some(name) => {
+                let room = name.encode_utf16().count().saturating_sub(excess(&title));
+                title.replacen(&name, &text::line(&name, room.max(SHORTEST_NAME)), 1)
+            }
+            None => title,
+        }
     }
 }
 
@@ -58,7 +62,7 @@ mod tests {
         ] {
             let key = IssueKey::new(kind, Resource::new().with_cluster("orders").with_node(node));
             let title = format!("Node {node} is down; b.example.org:2113 leads");
-            assert_eq!(with_short_names(&key, &title, limit), expected);
+            assert_eq!(key.shorten_title(&title, limit), expected);
         }
     }
 }

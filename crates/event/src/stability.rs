@@ -43,7 +43,7 @@ impl IssueEvent {
 
     /// Returns the line that follows a status such as `Resolved`. For a closed issue, that is the summary at its worst.
     pub fn title(&self) -> &str {
-        match self.facts.problem() {
+        match self.worst_state() {
             Some(problem) if self.is_closed() && !problem.summary.is_empty() => &problem.summary,
             _ if self.is_recovered() => self.summary.strip_prefix(RECOVERED).unwrap_or(&self.summary),
             _ => &self.summary,

@@ -165,6 +165,7 @@ pub use http::{Method, Request, Response, StatusCode, header};
 
 pub use body::{CutBody, OptionalBody, is_web_page};
 pub use call::Call;
+pub use client::resolver::{DnsError, Resolver};
 pub use client::{HttpTransport, HttpTransportBuilder, check_proxy, has_invalid_port, is_loopback};
 pub use dialect::{Dialect, Harmless, ProbeStep, Progress, Step};
 pub use error::{MayBeCut, TransportError, TransportErrorKind, TransportReason};
@@ -180,9 +181,7 @@ pub use verdict::{Verdict, failure, judge, rejection};
 pub mod internal {
     pub use crate::client::descriptors::{Descriptor, Polled};
     pub use crate::client::polls::OwnDelay;
-    pub use crate::client::resolver::{DnsError, Resolver};
     pub use crate::client::streaming::{connect_http2, send_streaming};
     pub use crate::response::parse_date;
     pub use crate::time_limit::{Elapsed, TimeLimit, time_limited};
-    pub use crate::tls::hints::CertificateHints;
 }

@@ -3,7 +3,7 @@
 mod chain;
 mod expiry;
 mod files;
-pub(crate) mod hints;
+mod hints;
 mod verified;
 mod verifier;
 
@@ -20,6 +20,7 @@ use rustls::{ClientConfig, RootCertStore};
 pub use self::chain::{Authorities, Expiry};
 pub use self::expiry::not_after;
 pub use self::files::from_files;
+pub use self::hints::CertificateHints;
 pub(crate) use self::hints::{Hints, is_about_client_certificate};
 use self::verifier::SelfSigned;
 use crate::{TransportError, TransportErrorKind};

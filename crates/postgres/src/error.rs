@@ -4,7 +4,7 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use rustls::CertificateError::{NotValidForName, NotValidForNameContext};
-use tidegate_http::internal::CertificateHints;
+use tidegate_http::tls::CertificateHints;
 use tidegate_store::StoreErrorKind::{Damaged, Denied, Full, Io};
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio_postgres::error::{DbError, SqlState};

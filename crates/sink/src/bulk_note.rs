@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Delivery, Receipt};
+use crate::{Delivery, Outcome, Receipt};
 
 /// Distinguishes a note from the receipts of other sinks, without parsing those.
 const START: &str = "{\"bulk_note\":";
@@ -36,5 +36,21 @@ impl BulkNote {
 
     pub fn to_receipt(&self) -> Option<Receipt> {
         Receipt::new(self).ok()
+    }
+}
+
+impl Delivery {
+    /// Returns the most bytes for one request, if the router has [enlarged](crate::Profile::with_largest_batch) this batch.
+    pub fn grown_bytes(batch: &[Self]) -> Option<usize> {
+        if let BulkNote::Grown { bytes } = BulkNote::of_batch(batch)? { Some(bytes) } else { None }
+    }
+}
+
+impl Outcome {
+    /// Accepts a log record or a sample, and reports that the service has discarded `count` unnamed events of its request.
+    ///
+    /// Return it for one event of that request, and `Accepted` for the others. The router reports the events as dropped.
+    pub fn partly_discarded(count: u64, why: impl Into<String>) -> Self {
+        Self::Accepted((count > 0).then(|| BulkNote::Discarded { count, why: why.into() }.to_receipt()).flatten())
     }
 }

@@ -92,7 +92,6 @@ impl SinkError {
 
     /// Limits the error to a request that pages nobody, such as an edit, because new alerts may still succeed. The router
     /// then retries only this event. A wait that the service has requested still applies to all.
-    #[doc(hidden)]
     pub fn of_edit(mut self) -> Self {
         if self.kind == SinkErrorKind::Throttled || self.retry_after.is_some() {
             return self;

@@ -20,11 +20,12 @@ use crate::{Probe, SinkError};
 #[async_trait]
 pub trait Listener: Send + Sync {
     /// Returns the name of the connection, without a secret. The router runs only one of the listeners with the same
-    /// name, because the service sends each click to only one of them. Each isolated tenant gets its own connection.
+    /// name, because the service sends each click to only one of them.
     fn connection(&self) -> &str;
 
-    /// Returns the secrets of the connection. An isolated tenant shares it only with those that have the same.
-    #[doc(hidden)]
+    /// Returns the secrets of the connection. An isolated tenant shares it only with integrations that have the same secrets.
+    ///
+    /// By default, there are none, and each tenant gets its own connection.
     fn tokens(&self) -> Vec<&Secret> {
         Vec::new()
     }

@@ -1,5 +1,4 @@
 /// The list price of a service that bills for each series.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq)]
 pub struct SeriesPrice {
     /// The number of series in each tier, and their monthly price in US dollars.

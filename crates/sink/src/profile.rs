@@ -111,8 +111,7 @@ impl Profile {
         self.is_destination_known
     }
 
-    /// Declares that the service bills for each series.
-    #[doc(hidden)]
+    /// Declares that the service bills for each series. The router and the commands then warn about high costs.
     pub fn with_series_price(mut self, price: SeriesPrice) -> Self {
         self.series_price = Some(Box::new(price));
         self
@@ -357,7 +356,6 @@ impl Profile {
     }
 
     /// Sends this many log records or samples without waiting for more. Batches then grow only while the service is slow.
-    #[doc(hidden)]
     pub fn with_early_batch(mut self, events: usize) -> Self {
         self.early_batch = Some(events.max(1));
         self
@@ -370,7 +368,8 @@ impl Profile {
     }
 
     /// Lets batches of logs and metrics grow up to this number of events and bytes while the sink falls behind.
-    #[doc(hidden)]
+    ///
+    /// [`Delivery::grown_bytes`](crate::Delivery::grown_bytes) identifies such a batch.
     pub fn with_largest_batch(mut self, events: usize, bytes: usize) -> Self {
         self.largest_batch = (events, bytes);
         self

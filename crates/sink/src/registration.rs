@@ -42,7 +42,6 @@ pub struct Registration<C> {
     pub aliases: Vec<&'static str>,
     #[doc(hidden)]
     pub metadata: Metadata,
-    /// Passes `status.external_url` to the settings of a sink that renders templates itself.
     #[doc(hidden)]
     pub set_external_url: fn(&mut C, &str),
     build: Build<C>,
@@ -84,7 +83,6 @@ impl<C> Registration<C> {
 
     /// Like [`new`](Self::new), for a sink that sends several requests in one call. `build` also receives the configured
     /// `concurrency`, because the router can only limit the calls.
-    #[doc(hidden)]
     pub fn parallel<S: Sink + 'static>(
         name: &'static str,
         build: impl Fn(C, Option<u16>) -> Result<S, SettingError> + Send + Sync + 'static,
@@ -131,6 +129,12 @@ impl<C> Registration<C> {
     /// Adds a key that an integration and its routes can set to a template.
     pub fn with_field(mut self, field: Field) -> Self {
         self.metadata.fields.push(field);
+        self
+    }
+
+    /// Sets the function that passes `status.external_url` to the settings, for a sink that renders templates itself.
+    pub fn with_external_url(mut self, set: fn(&mut C, &str)) -> Self {
+        self.set_external_url = set;
         self
     }
 

@@ -3,8 +3,7 @@ mod text;
 use std::collections::HashSet;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
-use tidegate_event::internal::WorstState;
-use tidegate_event::{IssueEvent, IssueState, Severity};
+use tidegate_event::{IssueEvent, IssueState, Severity, WorstState};
 use tidegate_sink::Sink;
 
 pub use self::text::TextTemplate;
@@ -108,7 +107,7 @@ impl Templates {
         };
         let [summary, cause, remedy] = texts.map(|text| text?.inspect_err(log).ok());
         let mut rendered = issue.clone();
-        let mut problem = issue.facts.problem().cloned();
+        let mut problem = issue.worst_state().cloned();
         // An empty line would be no alert.
         if let Some(summary) = summary.filter(|text| !text.trim().is_empty()) {
             rendered.summary = summary.replace(['\r', '\n'], " ");
@@ -122,7 +121,7 @@ impl Templates {
         if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
             // The template decides which instructions the reader gets.
-            rendered.facts.set_escalation(None);
+            rendered = rendered.with_escalation(None);
         }
         rendered
     }

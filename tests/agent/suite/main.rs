@@ -16,6 +16,7 @@ mod first_steps;
 mod guide;
 mod health;
 mod heartbeat;
+mod hidden_items;
 mod import;
 mod init;
 mod integrations;

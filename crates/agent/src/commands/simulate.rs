@@ -260,7 +260,7 @@ async fn finish(handle: &Handle, simulated: Resource, is_over: bool, screen: &Sc
         // Retiring also ignores the signals that are still on the way. It fails only if the router has stopped.
         let _ = handle.retire(simulated, why).await;
         // A digest closes at the next tick after its last issue.
-        let is_digest = |issue: &IssueEvent| **issue.key.kind() == *ISSUE_DIGEST;
+        let is_digest = |issue: &IssueEvent| issue.key.is_digest();
         wait(handle, SHORT_GRACE, |snapshot| !snapshot.issues.iter().any(is_digest)).await;
         finish_deliveries(handle, grace, screen).await;
     }

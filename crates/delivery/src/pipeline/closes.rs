@@ -5,7 +5,6 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use tidegate_sink::{Keeps, Profile};
 
 use super::decide::{closed_at, returns_in_time, was_due};
-use super::group_text::is_digest;
 use crate::Timing;
 use crate::lane::{Outbox, Progress};
 
@@ -32,7 +31,7 @@ fn find_unsent<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<&'a IssueEven
 pub(super) fn is_allowed(progress: Progress<'_>, timing: &Timing, profile: &Profile) -> bool {
     let edits_messages = profile.keeps() != Keeps::Alerts && !profile.has_separate_updates();
     // A pager would add the alert for the new recipients to the old one. The members of a digest move to other keys.
-    let must_end = is_moved(progress) && !progress.key().is_some_and(is_digest);
+    let must_end = is_moved(progress) && !progress.key().is_some_and(IssueKey::is_digest);
     timing.send_resolved || must_end || (edits_messages && progress.delivered().receipt.is_some())
 }
 

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{Addressee, Onset, ProblemTimes, map_times, set_times, set_within_limit};
-use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, time};
+use tidegate_event::internal::{Addressee, map_times, set_times, set_within_limit};
+use tidegate_event::{EpisodeId, Event, Facts, IssueEvent, IssueKey, IssueState, Onset, ProblemTimes, time};
 
 use self::sending::GroupThread;
 use super::decide::{Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due};

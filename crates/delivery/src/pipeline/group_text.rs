@@ -5,7 +5,6 @@ use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, N
 use tidegate_sink::{Keeps, Profile};
 
 use super::members::Members;
-use crate::ISSUE_DIGEST;
 
 /// The longest parts of the cause, in characters. Together, they fit into a Slack message.
 const LINE: usize = 250;
@@ -63,10 +62,6 @@ pub(super) struct Content {
     pub(super) remedy: Name,
 }
 
-pub(super) fn is_digest(group: &IssueKey) -> bool {
-    **group.kind() == *ISSUE_DIGEST
-}
-
 /// Returns the values of `group_by`. Labels that begin with `__` are internal.
 pub(super) fn group_labels(group: &IssueKey) -> Labels {
     retain(group.labels(), |name, _| !name.starts_with("__"))
@@ -102,7 +97,7 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
     let firing = listed(members, form.capacity());
     let first = firing.first().or(ended.first());
     let severity = first.map_or(Severity::Info, |alert| alert.severity);
-    if is_digest(key) {
+    if key.is_digest() {
         return describe_digest(key, members, ended, severity, form);
     }
     let is_shared = |of: fn(&GroupedAlert) -> &Labels, name: &Name, value: &Name| {

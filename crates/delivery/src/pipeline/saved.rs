@@ -17,7 +17,7 @@ use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
 use super::releases::{RELEASED, ReleaseRecord, Releases};
-use super::{Effects, RecipientState, Singles, as_issue, group_text, is_group};
+use super::{Effects, RecipientState, Singles, as_issue, is_group};
 use crate::lane::ISSUES;
 use crate::saved::record::Record;
 use crate::{AlertLane, Events, Integration};
@@ -162,7 +162,7 @@ impl SavedGroups {
             logged_severities: BTreeSet::new(),
         };
         for (_, mut saved) in self.groups.extract_if(.., |episode, saved| lane.has_issue(&saved.group.key, *episode)) {
-            if group_text::is_digest(&saved.group.key) && saved.group.listings.keys().next().is_none() {
+            if saved.group.key.is_digest() && saved.group.listings.keys().next().is_none() {
                 list_digest(&mut saved.group, lane, ledger, &mut self.changes);
             }
             saved.group.convert_addresses(integration, ledger, &lane.outbox, &mut self.changes);

@@ -182,8 +182,7 @@ impl SourcePosition {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::internal::Onset;
-    use tidegate_event::{IssueKey, Labels};
+    use tidegate_event::{IssueKey, Labels, Onset};
     use tidegate_testkit::sample::{self, Episode};
 
     use super::*;

@@ -9,7 +9,7 @@ use crate::handover::{Handover, Scope};
 use crate::lane::{ISSUES, LaneRecord, Stamp, Subject, alerts_key, read_episode};
 use crate::saved::reader::owner;
 use crate::saved::record::Record;
-use crate::{Events, ISSUE_DIGEST, Integration};
+use crate::{Events, Integration};
 
 /// Integrations that have saved deliveries, but are not configured. Their alerts may still be open, so these deliveries stay
 /// until an integration with the same name, or a renamed one, continues them.
@@ -61,7 +61,7 @@ impl Removed {
 }
 
 fn is_digest(event: &Event) -> bool {
-    matches!(event, Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST)
+    matches!(event, Event::Issue(issue) if issue.key.is_digest())
 }
 
 impl RemovedIntegrations {

@@ -8,8 +8,7 @@ use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNU
 use tidegate_event::{Event, IssueKey, Labels, Name, Origin, Severity};
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, MONITORING_DOWN, STANDBY_MISSING, STORE_FAILING, Subscription,
-    is_group,
+    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, STANDBY_MISSING, STORE_FAILING, Subscription, is_group,
 };
 
 /// Failures of agents, detectors and stores concern all clusters, as do the issues about an integration.
@@ -46,7 +45,7 @@ impl Subscription {
     /// Returns whether an event is in the scope. A digest always is, because its members have records of their own.
     pub(crate) fn covers(&self, event: &Event) -> bool {
         match event {
-            Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => true,
+            Event::Issue(issue) if issue.key.is_digest() => true,
             Event::Issue(issue) if issue.key.origin() == Origin::Group => self.covers_group(&issue.key),
             Event::Issue(issue) => {
                 let has_route = |severity| self.covers_labels(&issue.key.routing_labels(Some(severity)));

@@ -75,7 +75,7 @@ pub(super) fn with_local_curl(remedy: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent, location, with_nodes};
+    use tidegate_event::internal::{NODE_AGENT_PART, NodeAgent, with_nodes};
     use tidegate_event::{IssueEvent, Resource, Sample, Severity};
 
     use super::*;
@@ -126,7 +126,7 @@ mod tests {
             let issue = open(own_pod, key.clone(), "`du /host/data` on the node to find");
             let expected = format!("`du {path}` on the node to find");
             assert_eq!([&*issue.summary, &*issue.cause, &*issue.remedy], [&*expected; 3], "{machine}");
-            assert_eq!((location(&issue).part, issue.key), (Some(path.into()), key));
+            assert_eq!((issue.location().part, issue.key), (Some(path.into()), key));
         }
     }
 

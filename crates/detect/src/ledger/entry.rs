@@ -2,9 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::internal::{
-    Circumstances, Owner, Precaution, ProblemTimes, has_same_counts, has_same_wording, map_times, stated,
+    Circumstances, Owner, Precaution, has_same_counts, has_same_wording, map_times, stated,
 };
-use tidegate_event::{IssueEvent, IssueKey, Origin, Severity, Stability, time};
+use tidegate_event::{IssueEvent, IssueKey, Origin, ProblemTimes, Severity, Stability, time};
 
 use crate::compose::troubles::is_logged_stop;
 use crate::compose::{Phase, Report};

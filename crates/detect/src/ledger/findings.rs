@@ -1,8 +1,8 @@
 //! Applies a finding to the episode of its issue.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Kind, ProblemTimes, Sign, hints, set_times, stated};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Reading, Resource, time};
+use tidegate_event::internal::{Kind, Sign, hints, set_times, stated};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, ProblemTimes, Reading, Resource, time};
 
 use super::Ledger;
 use super::entry::Gone;

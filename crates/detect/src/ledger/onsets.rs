@@ -5,8 +5,7 @@ use std::hash::{BuildHasher as _, Hash};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
-use tidegate_event::internal::Onset;
-use tidegate_event::{IssueEvent, IssueKey, Origin, Resource, Sample};
+use tidegate_event::{IssueEvent, IssueKey, Onset, Origin, Resource, Sample};
 
 /// How long after the start a sample can be the first measurement. A resource that appears later is new, and so is its problem.
 const WARM_UP: TimeDelta = TimeDelta::minutes(2);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::client::conn::http1;
-use tidegate_base::author::Tenancy;
+use tidegate_base::Tenancy;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 use super::HttpTransport;

@@ -28,6 +28,7 @@ type Lookup = dyn Fn(String) -> Pin<Box<dyn Future<Output = Answer> + Send>> + S
 
 /// A failed DNS lookup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum DnsError {
     /// The name does not exist or has no address.
     #[error("the host name does not resolve")]
@@ -43,7 +44,7 @@ pub enum DnsError {
     Exhausted(Exhaustion),
 }
 
-/// A DNS resolver that falls back to the last known addresses.
+/// A DNS resolver that falls back to the last known addresses, for a sink with another protocol than HTTP.
 pub struct Resolver {
     lookup: Arc<Lookup>,
     answers: Arc<Answers>,

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_event::Severity;
-use tidegate_event::internal::Onset;
+use tidegate_event::{Onset, Severity};
 use tidegate_router::{InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings, Selector};
 use tidegate_sink::Profile;
 use tidegate_store::Space;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_event::internal::Onset;
+use tidegate_event::Onset;
 use tidegate_router::{Health, Integration, Policy, RouterBuilder};
 use tidegate_sink::SinkErrorKind;
 

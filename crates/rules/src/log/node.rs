@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{Gap, Subject};
 use tidegate_detect::{Condition, Finding, IssueDetails, SeriesState, SeriesStatus};
 use tidegate_event::internal::LOGS_PART;
-use tidegate_event::internal::ProblemTimes;
-use tidegate_event::{IssueEvent, LogRecord, Resource};
+use tidegate_event::{IssueEvent, LogRecord, ProblemTimes, Resource};
 
 use super::OTHER_NODES;
 use super::builder::Settings;

@@ -64,7 +64,5 @@ pub use config::{ConsoleConfig, Format};
 pub use console::Console;
 pub use escape::{escape, escape_json};
 pub use output::Output;
-#[doc(hidden)]
-pub use registration::registration_with_overrides;
-pub use registration::{registration, registration_with};
+pub use registration::{registration, registration_with, registration_with_overrides};
 pub use screen::Screen;

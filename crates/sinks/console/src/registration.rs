@@ -16,7 +16,6 @@ pub fn registration_with(screen: Screen) -> Registration<ConsoleConfig> {
 }
 
 /// Like [`registration_with`], with a function that changes the settings of each sink, such as for a command-line flag.
-#[doc(hidden)]
 pub fn registration_with_overrides(
     screen: Screen,
     apply: impl Fn(ConsoleConfig) -> ConsoleConfig + Send + Sync + 'static,

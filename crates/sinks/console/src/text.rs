@@ -55,7 +55,7 @@ impl Text {
         if let Some(acknowledgement) = issue.acknowledgement() {
             self.acknowledgement(acknowledgement, out);
         }
-        let location = tidegate_event::internal::location(issue);
+        let location = issue.location();
         if !location.is_empty() && !issue.summary.contains(&location.to_string()) {
             self.field("where", &location.to_string(), out);
         }

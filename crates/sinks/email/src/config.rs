@@ -9,12 +9,10 @@ use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Mailboxes};
 use rustls::pki_types::ServerName;
 use serde::{Deserialize, Deserializer};
-use tidegate_base::Secret;
-use tidegate_base::author::Tenancy;
 use tidegate_base::setting::{self, PathConfig, SettingError, SettingErrorKind};
-use tidegate_http::internal::{CertificateHints, Resolver};
-use tidegate_http::tls::{self, Tls};
-use tidegate_http::{HttpTransport, is_loopback};
+use tidegate_base::{Secret, Tenancy};
+use tidegate_http::tls::{self, CertificateHints, Tls};
+use tidegate_http::{HttpTransport, Resolver, is_loopback};
 use tidegate_sink::{Registration, Setup, SinkRole};
 
 use crate::compose::Composer;

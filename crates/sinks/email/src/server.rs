@@ -5,9 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use rustls::pki_types::ServerName;
-use tidegate_base::author::Tenancy;
-use tidegate_http::internal::{CertificateHints, Resolver};
-use tidegate_http::tls;
+use tidegate_base::Tenancy;
+use tidegate_http::tls::CertificateHints;
+use tidegate_http::{Resolver, tls};
 use tidegate_sink::{SinkError, SinkErrorKind};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -129,7 +129,7 @@ mod tests {
     use std::net::TcpListener;
     use std::sync::Mutex;
 
-    use tidegate_http::internal::DnsError;
+    use tidegate_http::DnsError;
 
     use super::*;
     use crate::EmailConfig;

@@ -2,9 +2,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use serde::Deserialize;
-use tidegate_base::author::Tenancy;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
-use tidegate_base::{Secret, SystemClock};
+use tidegate_base::{Secret, SystemClock, Tenancy};
 use tidegate_event::{EventKind, text};
 use tidegate_http::{HttpTransport, url_encoded};
 use tidegate_sink::{Profile, Registration, Setup};

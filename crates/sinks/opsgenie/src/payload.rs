@@ -1,7 +1,6 @@
 //! The request bodies.
 
 use serde_json::{Map, Value, json};
-use tidegate_event::internal::{label_details, location, with_short_names};
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{Acknowledgement, IssueEvent, Reading, Severity, figure};
 use tidegate_sink::FieldValues;
@@ -49,14 +48,14 @@ pub(crate) fn create(issue: &IssueEvent, fields: &FieldValues) -> Value {
 
 /// Returns the headline.
 pub(crate) fn message(issue: &IssueEvent) -> String {
-    let summary = with_short_names(&issue.key, &issue.summary, MESSAGE);
+    let summary = issue.key.shorten_title(&issue.summary, MESSAGE);
     let texts = [&summary, &**issue.key.kind(), "Issue without a summary"];
     texts.map(|text| line(text, MESSAGE)).into_iter().find(|text| !text.is_empty()).unwrap_or_default()
 }
 
 /// Returns the current state of an open issue.
 pub(crate) fn description(issue: &IssueEvent) -> String {
-    let resource = location(issue);
+    let resource = issue.location();
     let resource = if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) + "\n" };
     let command = issue.guide_command().map(|command| format!("Guide: run `{command}`"));
     let links = issue.links().into_iter().map(|link| format!("{}: {}", link.title, link.url));
@@ -79,7 +78,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
 /// Returns the body of a note that updates an alert whose fields cannot be changed.
 pub(crate) fn note(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let headline = if issue.is_recovered() {
-        format!("Recovered: {}", line(&with_short_names(&issue.key, issue.title(), MESSAGE), MESSAGE))
+        format!("Recovered: {}", line(&issue.key.shorten_title(issue.title(), MESSAGE), MESSAGE))
     } else {
         format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue))
     };
@@ -157,7 +156,7 @@ fn details(issue: &IssueEvent) -> Map<String, Value> {
     let details: Vec<_> = details.into_iter().filter(|(_, value)| !value.is_empty()).collect();
     let used = details.iter().map(|(name, value)| name.len() + value.encode_utf16().count()).sum();
     let is_taken = |label: &str| details.iter().any(|(name, _)| *name == label);
-    let labels = label_details(issue, DETAILS.saturating_sub(used), is_taken);
+    let labels = issue.labels_within(DETAILS.saturating_sub(used), is_taken);
     let all = details.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(labels);
     all.map(|(name, value)| (name, value.into())).collect()
 }

@@ -10,8 +10,9 @@ use chrono::{DateTime, Utc};
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use serde_json::{Map, Value, json};
-use tidegate_event::internal::EncodedLabels;
-use tidegate_event::{Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity};
+use tidegate_event::{
+    EncodedLabels, Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity,
+};
 use tidegate_sink::Delivery;
 
 use crate::prometheus;

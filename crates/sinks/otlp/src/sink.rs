@@ -15,7 +15,7 @@ use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderName, StatusCode};
 use tidegate_base::{Clock as _, Secret, SystemClock};
 use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
-use tidegate_sink::{BulkNote, Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 use tokio::sync::Semaphore;
 
 use crate::payload::{Signal, encode};
@@ -213,8 +213,7 @@ impl OtlpSink {
             // OTLP forbids a retry, which would duplicate the accepted items.
             Reply::Partial { rejected, message } => {
                 self.warn(rejected, &message);
-                let note = (rejected > 0).then_some(BulkNote::Discarded { count: rejected, why: message });
-                Outcome::Accepted(note.and_then(|note| note.to_receipt()))
+                Outcome::partly_discarded(rejected, message)
             }
             Reply::TooLarge(reason) | Reply::Rejected(reason) | Reply::BadRequest(reason) => Outcome::Rejected(reason),
             Reply::Refused(_, error) | Reply::Failed(error) => Outcome::Failed(error),

@@ -9,8 +9,7 @@ use http::{Request, Response};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tidegate_base::Revealed;
-use tidegate_event::internal::Onset;
-use tidegate_event::{Acknowledgement, IssueEvent, Notice};
+use tidegate_event::{Acknowledgement, IssueEvent, Notice, Onset};
 use tidegate_http::{Dialect as _, Progress, Step, date};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 

@@ -1,7 +1,6 @@
 //! The bodies of requests.
 
 use serde_json::{Map, Value, json};
-use tidegate_event::internal::label_details;
 use tidegate_event::text::{cut, line, list};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, figure, time};
 use uuid::Uuid;
@@ -110,14 +109,14 @@ fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {
         Detail::Minimal => (present([(NOTE, OMITTED.to_owned())]), MINIMAL_LABELS),
     };
     // The sink recognises its alerts by these two details, so a label must not set them even if they are absent.
-    let labels = label_details(issue, room, |name| details.contains_key(name) || ["episode", KEY_HASH].contains(&name));
+    let labels = issue.labels_within(room, |name| details.contains_key(name) || ["episode", KEY_HASH].contains(&name));
     details.extend(labels.into_iter().map(|(name, value)| (name, value.into())));
     payload.insert("custom_details".to_owned(), details.into());
     payload
 }
 
 fn details(issue: &IssueEvent) -> Map<String, Value> {
-    let resource = tidegate_event::internal::location(issue);
+    let resource = issue.location();
     let mut details = present([
         ("acknowledgement", issue.acknowledgement().map(|given| line(&given.to_string(), SUMMARY)).unwrap_or_default()),
         ("cause", cut(&issue.cause, LONG)),

@@ -3,7 +3,6 @@
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value, json};
 use tidegate_chat::{Format, Message, Part, escape_html};
-use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Link, Origin, text};
 use uuid::Uuid;
 
@@ -103,7 +102,7 @@ pub(crate) fn moved_message(event: &Event, channel: &str) -> Map<String, Value> 
 /// Returns the end of "Moved to" if the router moves an alert. The members of a group can go to several channels, and those of a
 /// digest can stay in this one.
 pub(crate) fn new_location(event: &Event) -> &'static str {
-    let is_digest = matches!(event, Event::Issue(issue) if **issue.key.kind() == *Kind::DIGEST);
+    let is_digest = matches!(event, Event::Issue(issue) if issue.key.is_digest());
     if is_digest { "other alerts" } else { "other recipients" }
 }
 

@@ -133,7 +133,7 @@ fn parse_chat_id(text: Option<&str>) -> Result<Value, SettingError> {
 }
 
 fn number_or_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    deserializer.deserialize_newtype_struct(setting::marker::TEXT_OR_OTHER, NumberOrText).map(Some)
+    setting::text_or_other(deserializer, NumberOrText).map(Some)
 }
 
 struct NumberOrText;

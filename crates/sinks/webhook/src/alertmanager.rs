@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{BASE_LABELS, Kind, TITLE, stated};
 use tidegate_event::{Acknowledgement, GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
 use tidegate_sink::{Delivery, Receipt};
 
@@ -166,7 +165,7 @@ impl Alert {
             annotations,
             starts_at: time::format(alert.starts_at),
             ends_at: ends_at.map_or_else(|| NO_END.to_owned(), time::format),
-            fingerprint: if is_own { own_fingerprint(alert, group) } else { alert.labels.fingerprint() },
+            fingerprint: alert.fingerprint(group),
         }
     }
 
@@ -180,19 +179,6 @@ impl Alert {
 fn subject(labels: &Labels) -> String {
     let values = ["alertname", "cluster", "instance", "part"].into_iter().filter_map(|name| labels.value(name));
     values.map(|value| &**value).collect::<Vec<_>>().join(" ")
-}
-
-/// Leaves out the labels that can change while an own issue is open. Otherwise the alert with the old ones would never resolve.
-fn own_fingerprint(alert: &GroupedAlert, issue: &IssueEvent) -> String {
-    let kind = alert.labels.value("alertname").and_then(|name| Kind::named(name));
-    let is_built_in = kind.is_some_and(|kind| !kind.needs_target())
-        && alert.annotations.value(TITLE).is_none()
-        && alert.labels.value("notification").is_none();
-    let is_of_source =
-        |name| stated(&issue.key).source_labels.value(name).is_some() && issue.key.extra_labels().value(name).is_none();
-    let is_stable = |name| name != "severity" && (BASE_LABELS.contains(&name) || !(is_built_in || is_of_source(name)));
-    let labels = alert.labels.iter().filter(|(name, _)| is_stable(&***name));
-    labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
 }
 
 /// Returns the entries that all `maps` have.

@@ -7,7 +7,7 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderName, Method, Request, Response, Uri};
 use tidegate_base::Secret;
 use tidegate_http::{Call, date, url_secrets};
-use tidegate_sink::{BulkNote, Delivery, Probe, Profile, SinkError};
+use tidegate_sink::{Delivery, Probe, Profile, SinkError};
 
 use crate::address;
 use crate::format::{BatchStep, Format};
@@ -56,7 +56,7 @@ impl Webhook {
 
     /// Returns the steps that deliver `batch`, in order.
     pub(crate) fn steps(&self, batch: &[Delivery]) -> Result<Vec<BatchStep>, SinkError> {
-        self.format.steps(batch, grown_bytes(batch).unwrap_or(self.profile.batch_bytes()))
+        self.format.steps(batch, Delivery::grown_bytes(batch).unwrap_or(self.profile.batch_bytes()))
     }
 
     /// Creates the request of an attempt at `now`.
@@ -142,9 +142,4 @@ impl fmt::Debug for Webhook {
             .field("secrets", &self.secrets)
             .finish_non_exhaustive()
     }
-}
-
-/// Returns the size limit of a request, if the router has enlarged the batch.
-pub(crate) fn grown_bytes(batch: &[Delivery]) -> Option<usize> {
-    if let BulkNote::Grown { bytes } = BulkNote::of_batch(batch)? { Some(bytes) } else { None }
 }

@@ -11,9 +11,8 @@ batch_bytes = "512KiB"
     let setup = Setup::new(keys)
         .with_destination("URL of the webhook, such as https://example.com/hook")
         .with_private_destination();
-    let mut registration = Registration::new("webhook", WebhookConfig::build_sink);
-    registration.set_external_url = WebhookConfig::set_default_external_url;
-    registration
+    Registration::new("webhook", WebhookConfig::build_sink)
+        .with_external_url(WebhookConfig::set_default_external_url)
         .without_storm_limit()
         .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))
         .with_setup(setup)

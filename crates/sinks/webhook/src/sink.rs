@@ -9,7 +9,6 @@ use tidegate_http::{HttpTransport, OptionalBody, Transport, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Webhook;
-use crate::dialect::grown_bytes;
 use crate::format::BatchStep;
 use crate::payload::Payload;
 use crate::response::Reply;
@@ -66,7 +65,7 @@ impl<T: Transport> Sink for WebhookSink<T> {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
         let mut steps: VecDeque<BatchStep> = self.webhook.steps(batch)?.into();
-        let is_grown = grown_bytes(batch).is_some();
+        let is_grown = Delivery::grown_bytes(batch).is_some();
         let start = self.clock.steady_time();
         while let Some(step) = steps.pop_front() {
             let payload = match step {

@@ -197,7 +197,7 @@ impl Worst {
     fn new(mut worst: tidegate_router::Worst, issue: &IssueEvent) -> Self {
         // The texts of the close leave out the streams that are still stalled.
         let is_stream = tidegate_event::internal::stated(&issue.key).incident.is_some();
-        if is_stream && let Some(problem) = issue.facts.problem() {
+        if is_stream && let Some(problem) = issue.worst_state() {
             worst.summary.clone_from(&problem.summary);
             worst.cause.clone_from(&problem.cause);
         }

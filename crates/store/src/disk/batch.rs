@@ -1,8 +1,7 @@
 //! Encodes an append as one frame, or as several if it is large.
 
 use crc32c::crc32c;
-use tidegate_event::internal::EncodedLabels;
-use tidegate_event::{Cursor, Name};
+use tidegate_event::{Cursor, EncodedLabels, Name};
 
 use super::bytes::{Input, put_text, put_varint};
 use super::encode::encode;

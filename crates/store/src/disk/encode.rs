@@ -2,10 +2,10 @@
 //! See `docs/internals/formats.md`.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{EncodedLabels, Stated, stated};
+use tidegate_event::internal::{Stated, stated};
 use tidegate_event::{
-    Event, Facts, IssueEvent, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource,
-    Sample, SampleKind, Severity,
+    EncodedLabels, Event, Facts, IssueEvent, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading,
+    Resource, Sample, SampleKind, Severity,
 };
 
 use super::bytes::{put_text, put_varint};

@@ -31,7 +31,7 @@ impl Group {
         }
         // With the same recipients, it stays until it has to notify them anyway.
         let has_risen = listing.severity < Some(member.severity);
-        if group_text::is_digest(&self.key) {
+        if self.key.is_digest() {
             let has_audience = |key: &IssueKey| key.annotations().value(Integration::AUDIENCE).is_some();
             let has_other_audience = has_audience(&self.key)
                 && identity.is_some_and(has_audience)
@@ -129,7 +129,7 @@ impl Group {
 
     fn restart(&mut self, outbox: &mut Outbox, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
         let mut moved = self.last.as_ref().filter(|_| self.ends.has_moved() || self.lists_open_member()).map(to_moved);
-        if let Some(digest) = moved.as_mut().filter(|_| group_text::is_digest(&self.key)) {
+        if let Some(digest) = moved.as_mut().filter(|_| self.key.is_digest()) {
             "The open issues of this digest have moved to other alerts.".clone_into(&mut digest.cause);
         }
         let mut members = take(&mut self.members);

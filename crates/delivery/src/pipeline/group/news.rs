@@ -9,7 +9,6 @@ use tidegate_event::{IssueEvent, Severity};
 use super::Group;
 use crate::lane::Outbox;
 use crate::pipeline::decide::{News, needs_attention};
-use crate::pipeline::group_text::is_digest;
 
 impl Group {
     /// Returns how the firing members differ from those that the destination has announced.
@@ -19,7 +18,7 @@ impl Group {
             return Some(News::Rise);
         }
         let mut unlisted = self.listings.new_members(&self.members, received).peekable();
-        let is_miscounted = unlisted.peek().is_some() && self.form.has_count && is_digest(&self.key);
+        let is_miscounted = unlisted.peek().is_some() && self.form.has_count && self.key.is_digest();
         let mut new = unlisted.chain(self.unannounced(outbox)).peekable();
         new.peek()?;
         let is_critical = new.any(|member| member.severity == Severity::Critical);

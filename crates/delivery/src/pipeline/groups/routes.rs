@@ -6,7 +6,7 @@ use tidegate_event::{Facts, IssueEvent, IssueKey};
 use super::Groups;
 use crate::Integration;
 use crate::pipeline::group::Group;
-use crate::pipeline::group_text::{group_labels, is_digest};
+use crate::pipeline::group_text::group_labels;
 
 impl Groups {
     /// Assigns the groups to the present routes. An open group whose route has changed continues as the group that its
@@ -29,7 +29,7 @@ impl Groups {
 
 fn restore_timing(group: &mut Group, integration: &Integration, ledger: &Ledger) {
     // A member that has returned outside the digest does not set its times.
-    if !group.has_timing && is_digest(&group.key) {
+    if !group.has_timing && group.key.is_digest() {
         let timing = |member| Some(integration.select(ledger.find(member)?).ok()?.timing);
         group.timing = group.listings.keys().find_map(timing).unwrap_or(group.timing);
     }
@@ -38,7 +38,7 @@ fn restore_timing(group: &mut Group, integration: &Integration, ledger: &Ledger)
 
 /// Returns the identity of a group that a route can still form.
 fn own_identity(group: &IssueKey, integration: &Integration) -> Option<IssueKey> {
-    if is_digest(group) {
+    if group.is_digest() {
         return Some(integration.digest_key(group.annotations().value(Integration::AUDIENCE).map(|text| &**text)));
     }
     integration.can_form(group).then(|| group.clone())

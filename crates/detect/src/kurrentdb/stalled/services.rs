@@ -292,7 +292,7 @@ pub fn omit_stalled_streams(ended: &mut IssueEvent, ledger: &Ledger) {
     }
     let cut = |text: &mut String, list| text.truncate(text.rfind(list).unwrap_or(text.len()));
     cut(&mut ended.summary, SUMMARY_LIST);
-    let mut worst = ended.facts.problem().cloned();
+    let mut worst = ended.worst_state().cloned();
     if let Some(worst) = &mut worst {
         cut(&mut worst.summary, SUMMARY_LIST);
         cut(&mut worst.cause, CAUSE_LIST);

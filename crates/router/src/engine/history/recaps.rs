@@ -7,8 +7,7 @@ use foldhash::HashMap;
 use tidegate_delivery::{OpenDeliveries, Recap, ReviewLog, SavedEvents, Stage, Standing, is_group, save_issue_with};
 use tidegate_detect::Ledger;
 use tidegate_detect::internal::UNSTABLE;
-use tidegate_event::internal::WorstState;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Origin};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Origin, WorstState};
 use tidegate_store::{Change, StateStore, StoreError};
 
 /// How long a new worst state waits for its save, and how many are saved in one tick.

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::Integration;
 use tidegate_detect::internal::Invocation;
-use tidegate_event::internal::Escalation;
-use tidegate_event::{Event, Guide, IssueEvent, Name};
+use tidegate_event::{Escalation, Event, Guide, IssueEvent, Name};
 use tidegate_sink::Delivery;
 
 pub(super) struct Links {
@@ -44,7 +43,7 @@ impl Links {
             let mut issue = IssueEvent::clone(issue);
             if let Some(steps) = steps {
                 let command = command.map(|start| self.invocation.adapt_command(&format!("{start} {}", issue.episode)));
-                issue.facts.set_escalation(Some(Escalation { steps, command }));
+                issue = issue.with_escalation(Some(Escalation::new(steps, command)));
             }
             if let Some(guide) = guide {
                 issue = issue.with_guide(guide.clone());

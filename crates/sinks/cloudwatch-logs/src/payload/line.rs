@@ -3,9 +3,9 @@
 use chrono::{DateTime, Utc};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use tidegate_event::internal::{ProblemTimes, stated};
 use tidegate_event::{
-    Acknowledgement, EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, Reading, Severity, text,
+    Acknowledgement, EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, ProblemTimes, Reading,
+    Severity, text,
 };
 use tidegate_sink::{Delivery, DeliveryId};
 
@@ -155,7 +155,7 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         evidence: &issue.evidence[..issue.evidence.len().min(length)],
         stale: issue.stale,
         opened_at: Time(issue.opened_at),
-        times: stated(&issue.key).times,
+        times: issue.key.times(),
         issue: issue.key.id(),
         episode: issue.episode,
         sequence: issue.sequence,

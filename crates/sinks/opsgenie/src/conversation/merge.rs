@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::TimeDelta;
 use http::Response;
-use tidegate_event::internal::Onset;
+use tidegate_event::Onset;
 use tidegate_sink::{Outcome, Reason, SinkError, SinkErrorKind};
 
 use super::{Change, Conversation, MAX_WAIT, Next, Results, SLOW_POLLS};

@@ -4,7 +4,6 @@ use bytes::Bytes;
 use http::{Method, Request};
 use serde_json::{Value, json};
 use tidegate_event::Notice;
-use tidegate_event::internal::is_without_text;
 use tidegate_http::{Call, Step};
 use tidegate_sink::{Receipt, SinkError};
 
@@ -68,7 +67,7 @@ impl Conversation<'_> {
     }
 
     fn closing(&self) -> Value {
-        if is_without_text(self.issue) {
+        if self.issue.is_without_text() {
             return payload::close_without_note();
         }
         if self.issue.is_closed() {

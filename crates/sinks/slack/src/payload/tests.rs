@@ -118,7 +118,7 @@ fn a_command_is_escaped_code_and_is_never_cut() {
 
 #[test]
 fn emptied_digest_has_moved_to_other_alerts() {
-    for (kind, expected) in [(Kind::DIGEST, "other alerts"), ("disk-usage", "other recipients")] {
+    for (kind, expected) in [("issue-digest", "other alerts"), ("disk-usage", "other recipients")] {
         assert_eq!(new_location(&Episode::new(kind).close().into()), expected);
     }
 }

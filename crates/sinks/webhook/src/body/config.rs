@@ -6,7 +6,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Number, Value};
 use tidegate_base::Secret;
-use tidegate_base::setting::marker::SECRET_OR_OTHER;
+use tidegate_base::setting::secret_or_other;
 
 /// A value in a [custom body](crate::WebhookBuilder::with_body). `From` converts a JSON value.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,7 +60,7 @@ impl From<Value> for BodyValue {
 
 impl<'de> Deserialize<'de> for BodyValue {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_newtype_struct(SECRET_OR_OTHER, BodyVisitor)
+        secret_or_other(deserializer, BodyVisitor)
     }
 }
 

@@ -2,10 +2,9 @@
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::internal::{ProblemTimes, WorstState, stated};
 use tidegate_event::{
-    Acknowledgement, EpisodeId, GroupedAlert, IssueEvent, IssueState, Labels, Name, Notice, Reading, Resource,
-    Severity, time,
+    Acknowledgement, EpisodeId, GroupedAlert, IssueEvent, IssueState, Labels, Name, Notice, ProblemTimes, Reading,
+    Resource, Severity, WorstState, time,
 };
 
 #[derive(Serialize)]
@@ -110,15 +109,15 @@ impl<'a> Issue<'a> {
 
 impl<'a> Key<'a> {
     fn new(issue: &'a IssueEvent) -> Self {
-        let (key, stated) = (&issue.key, stated(&issue.key));
+        let key = &issue.key;
         Self {
             kind: key.kind(),
             resource: key.resource(),
             labels: key.labels(),
             annotations: key.annotations(),
             extra_labels: key.extra_labels(),
-            source_labels: &stated.source_labels,
-            node_address: stated.node_address.as_ref(),
+            source_labels: key.source_labels(),
+            node_address: key.node_address(),
             group: key.group().map(|group| Group {
                 labels: &group.labels,
                 firing: group.firing,
@@ -126,8 +125,8 @@ impl<'a> Key<'a> {
             }),
             acknowledgement: issue.acknowledgement(),
             within_limit: issue.waits_to_close(),
-            times: stated.times,
-            problem: issue.facts.problem(),
+            times: key.times(),
+            problem: issue.worst_state(),
             moved: issue.is_moved(),
             id: key.id(),
         }

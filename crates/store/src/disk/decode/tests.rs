@@ -6,7 +6,7 @@ use crate::disk::encode::encode;
 
 fn encoded(event: &Event) -> Vec<u8> {
     let mut bytes = Vec::new();
-    encode(event, &mut bytes, &mut tidegate_event::internal::EncodedLabels::default());
+    encode(event, &mut bytes, &mut tidegate_event::EncodedLabels::default());
     bytes
 }
 
