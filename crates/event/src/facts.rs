@@ -13,6 +13,7 @@ use std::sync::{Arc, LazyLock};
 use serde::{Deserialize, Serialize};
 
 use crate::addressee::Addressee;
+use crate::at_destination::AtDestination;
 use crate::circumstances::{Circumstances, Precaution};
 use crate::issue_json::is_default;
 use crate::onset::Onset;
@@ -139,6 +140,7 @@ impl Memo {
 pub(crate) struct Presentation {
     pub(crate) guide: Option<Guide>,
     pub(crate) notice: Option<Notice>,
+    pub(crate) at_destination: Option<AtDestination>,
     /// The address of the page of the episode.
     pub(crate) url: Option<Name>,
     pub(crate) escalation: Option<Arc<Escalation>>,

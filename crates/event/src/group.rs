@@ -48,12 +48,14 @@ pub struct GroupedAlert {
 }
 
 /// The reason why an event of an open alert must notify people although its severity is no higher.
+///
+/// A pager needs `Delivery::page_reason` instead, which tells the end of an acknowledgement from a reminder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Notice {
     /// An alert has joined the group.
     NewAlert,
-    /// The `repeat_interval` has passed.
+    /// The `repeat_interval` has passed, or an acknowledgement has ended.
     Reminder,
     /// An acknowledgement has ended, and a pager may have it although the receipt does not: the receipt was lost in a crash.
     AcknowledgementEnded,

@@ -4,6 +4,7 @@
 
 pub use crate::addressee::Addressee;
 pub use crate::alias::with_agent;
+pub use crate::at_destination::AtDestination;
 pub use crate::circumstances::{Circumstances, Precaution};
 pub use crate::cluster::Replication;
 pub use crate::facts::{Composed, Memo, Reported};

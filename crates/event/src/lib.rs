@@ -38,6 +38,7 @@
 mod acknowledgement;
 mod addressee;
 mod alias;
+mod at_destination;
 mod circumstances;
 mod cluster;
 mod control_plane;

@@ -89,6 +89,7 @@ fn plain_facts(full: &IssueEvent) -> Facts {
     });
     let presentation = facts.presentation_mut();
     (presentation.notice, presentation.full) = (full.notice(), Some(Arc::new(full.clone())));
+    presentation.at_destination = full.facts.presentation().at_destination;
     facts
 }
 

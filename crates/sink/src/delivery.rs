@@ -42,15 +42,18 @@ impl Delivery {
     /// Returns whether an open issue is more severe than in the previous delivery. Services that notify nobody about the
     /// change of an existing message or alert need a new one then.
     ///
-    /// It reads the field `severity` of the sink's receipts.
+    /// It reads the field `severity` of the sink's receipts. [`page_reason`](Self::page_reason) works with any receipt.
     pub fn raises_severity(&self) -> bool {
+        let Event::Issue(issue) = &*self.event else { return false };
+        !issue.is_closed() && self.prior_severity().is_some_and(|previous| previous < issue.severity)
+    }
+
+    pub(crate) fn prior_severity(&self) -> Option<Severity> {
         #[derive(Deserialize)]
         struct Previous {
             severity: Severity,
         }
-        let Event::Issue(issue) = &*self.event else { return false };
-        let previous = self.prior.as_ref().and_then(|receipt| receipt.read::<Previous>().ok());
-        !issue.is_closed() && previous.is_some_and(|previous| previous.severity < issue.severity)
+        Some(self.prior.as_ref()?.read::<Previous>().ok()?.severity)
     }
 
     /// Returns whether an event of an open alert must notify people: it [raises the severity](Self::raises_severity), or

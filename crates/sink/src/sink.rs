@@ -24,8 +24,7 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 ///
 /// If the service recognises a repeated request by an ID, ignore both and declare [`Profile::with_deduplication`].
 ///
-/// Some services notify nobody when an existing alert changes. If [`Delivery::raises_severity`] returns true, send them a
-/// new one. It needs a field `severity` in your receipts.
+/// Many services notify nobody when an existing alert changes. [`Delivery::page_reason`] returns whether they must, and why.
 ///
 /// # Outcomes
 /// | [`Outcome`] | meaning | the router |
@@ -60,10 +59,25 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 /// - Keep secrets out of errors, receipts, the profile and `Debug` output. A [`Secret`](tidegate_base::Secret) is never printed.
 /// - Make the address a setting, so that a proxy or a mock can replace the service.
 ///
-/// # Acknowledgements and reminders
-/// A reminder and a changed acknowledgement are updates of the episode, so a sink needs no code for them. To show more, read
-/// `issue.acknowledgement()` and `issue.links()`. A pager must page again for `Notice::HigherSeverity`, unless its incident is
-/// certainly unacknowledged. A chat that edits silently can declare `Profile::with_mute_notes`, and then shows who has muted an issue.
+/// # Pagers
+/// Declare [`Keeps::Alerts`](crate::Keeps::Alerts), and page whenever [`Delivery::page_reason`] returns a reason, even if somebody has
+/// acknowledged the alert in the service. Otherwise an alert stays silent after its acknowledgement has ended. Other events only
+/// update the alert. Add a [`Listener`] to receive the acknowledgements that people give in the service.
+///
+/// A group of alerts arrives as one issue with its own key and episode, and needs no further code.
+///
+/// # The text of an alert
+/// | part | method or field of [`IssueEvent`](tidegate_event::IssueEvent) |
+/// |---|---|
+/// | title | `summary`; [`key.shorten_title`](tidegate_event::IssueKey::shorten_title) shortens the node names in it |
+/// | body | `cause` and `remedy`, which can have several lines |
+/// | place and start | [`location`](tidegate_event::IssueEvent::location), [`since_for_message`](tidegate_event::IssueEvent::since_for_message) |
+/// | links | [`links`](tidegate_event::IssueEvent::links), [`guide_command`](tidegate_event::IssueEvent::guide_command) |
+/// | labels | [`labels_within`](tidegate_event::IssueEvent::labels_within) |
+/// | who responds | [`acknowledgement`](tidegate_event::IssueEvent::acknowledgement), [`escalation`](tidegate_event::IssueEvent::escalation) |
+/// | after a recovery | [`title`](tidegate_event::IssueEvent::title), [`worst_state`](tidegate_event::IssueEvent::worst_state) |
+///
+/// A chat that edits silently can declare [`Profile::with_mute_notes`], and then shows who has muted an issue.
 #[async_trait]
 pub trait Sink: Send + Sync {
     /// Returns the capabilities and limits of the sink. They never change.

@@ -2,7 +2,8 @@
 //!
 //! It follows `lane/outbox` of `tidegate-delivery`. `tests/suite/attempts.rs` compares it with the real router.
 
-use tidegate_event::Event;
+use tidegate_event::internal::AtDestination;
+use tidegate_event::{Event, IssueEvent};
 use tidegate_sink::{Delivery, Outcome, Receipt, Sink};
 
 use crate::sample;
@@ -14,6 +15,8 @@ const MAX_ATTEMPTS: usize = 1_000;
 #[derive(Debug, Clone, Default)]
 pub struct Attempts {
     receipt: Option<Receipt>,
+    /// The last accepted event of an episode.
+    accepted: Option<IssueEvent>,
     /// Whether any attempt may have reached the service.
     is_seen: bool,
     /// Whether an attempt after the last accepted one may have been applied.
@@ -21,15 +24,15 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    /// Creates the record of an event that was accepted with `receipt`.
+    /// Creates the record of an episode whose only trace is `receipt`.
     pub(crate) fn after(receipt: Receipt) -> Self {
-        Self { receipt: Some(receipt), is_seen: true, is_in_doubt: false }
+        Self { receipt: Some(receipt), is_seen: true, ..Self::default() }
     }
 
     /// Returns the record after one more attempt, whose outcome was lost in a crash.
     #[must_use]
     pub fn crashed(&self) -> Self {
-        Self { receipt: self.receipt.clone(), is_seen: true, is_in_doubt: true }
+        Self { is_seen: true, is_in_doubt: true, ..self.clone() }
     }
 
     pub(crate) fn receipt(&self) -> Option<&Receipt> {
@@ -39,10 +42,17 @@ impl Attempts {
     /// Makes one attempt to deliver `event`, and records the outcome.
     pub async fn send(&mut self, sink: &impl Sink, event: impl Into<Event>) -> Outcome {
         let is_certain = sink.profile().has_separate_updates() && self.receipt.is_some() && !self.is_in_doubt;
-        let mut delivery = sample::delivery(event);
+        let mut event = event.into();
+        if let Event::Issue(issue) = &mut event {
+            AtDestination::Nothing.attach(issue);
+        }
+        let mut delivery = self.accepted.iter().fold(sample::delivery(event), Delivery::with_previous);
         delivery.prior = self.receipt.as_ref().and_then(reloaded);
         delivery.maybe_applied = self.is_seen && !is_certain;
         let outcome = deliver(sink, &delivery).await;
+        if let (Outcome::Accepted(_), Event::Issue(issue)) = (&outcome, &*delivery.event) {
+            self.accepted = Some(IssueEvent::clone(issue));
+        }
         self.record(&outcome);
         outcome
     }

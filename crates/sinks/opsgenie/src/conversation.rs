@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Response;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, PageReason, Reason, SinkError, SinkErrorKind};
 
 use self::merge::{MAX_FAILED_CHECKS, Replacement};
 use crate::fields;
@@ -122,6 +122,7 @@ pub(crate) struct Conversation<'a> {
     fields: &'a FieldValues,
     /// The service rejected the alert with its responders.
     omits_responders: bool,
+    page_reason: Option<PageReason>,
     alias: String,
     prior: Option<AlertReceipt>,
     /// Whether an earlier delivery has certainly created the alert.
@@ -167,15 +168,17 @@ impl<'a> Conversation<'a> {
             prior.as_ref().and_then(|prior| prior.key_hash).is_some_and(|hash| Some(hash) != context.key_hash);
         let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed) && !has_other_key;
         let is_jsm = context.classifier.flavor == Flavor::Jsm;
+        let page_reason = delivery.page_reason();
         let acknowledged = match issue.notice() {
+            // The receipt with the acknowledgement was lost in a crash.
             Some(Notice::AcknowledgementEnded) => Some(Acknowledged::Possibly),
             _ => prior.as_ref().and_then(|prior| prior.acknowledged),
         };
         let is_foreign = |given: &&Acknowledgement| given.origin.as_deref() != Some(context.destination);
         let acknowledgement = issue.acknowledgement().filter(|_| !issue.is_closed()).filter(is_foreign);
+        // Unlike the reason to page, the receipt shows whether a failed attempt has already replaced the alert.
         let has_risen = prior.is_some() && delivery.raises_severity();
-        let has_risen_member = issue.notice() == Some(Notice::HigherSeverity)
-            && issue.acknowledgement().is_none()
+        let has_risen_member = page_reason == Some(PageReason::SevereMember)
             && prior.as_ref().is_some_and(|prior| prior.creating != Some(issue.sequence));
         let pages_again =
             has_risen || has_risen_member || (acknowledged.is_some() && issue.acknowledgement().is_none());
@@ -206,6 +209,7 @@ impl<'a> Conversation<'a> {
             issue,
             fields,
             omits_responders: false,
+            page_reason,
             alias,
             exists,
             maybe_applied: delivery.maybe_applied,

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use tidegate_base::Revealed;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice, Onset};
 use tidegate_http::{Dialect as _, Progress, Step, date};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, PageReason, Reason, Receipt, SinkError, SinkErrorKind};
 
 use crate::payload::{self, Detail, KEY_HASH, dedup_key, key_hash};
 use crate::receipt::{Acknowledged, Incident};
@@ -94,8 +94,10 @@ impl<'a> Conversation<'a> {
             // A `trigger` would open a new incident if someone has resolved this one. It cannot change the title anyway.
             Some(prior) if self.issue.waits_to_close() => prior,
             None if self.issue.waits_to_close() => return Ok(None),
+            // The receipt with the acknowledgement was lost in a crash.
             _ if self.issue.notice() == Some(Notice::AcknowledgementEnded) => self.replace()?,
             None => self.open_first()?,
+            // Unlike the reason to page, the receipt shows whether a failed attempt has already replaced the incident.
             Some(_) if self.delivery.raises_severity() => self.replace()?,
             Some(prior) if prior.needs_check && self.issue.acknowledgement().is_none() => self.open_first()?,
             Some(prior) if self.issue.acknowledgement().is_some() => self.update(prior, None)?,
@@ -214,9 +216,10 @@ impl<'a> Conversation<'a> {
 
     /// Updates the incident of an issue that is not acknowledged, and replaces it if it would notify nobody.
     fn update_unacknowledged(&mut self, prior: Incident) -> Result<Incident, Stop> {
+        let reason = self.delivery.page_reason();
         let rest = match (prior.acknowledged, &self.dialect.rest) {
             // Without the REST API, an acknowledgement in PagerDuty is invisible.
-            (None, None) if self.issue.notice() == Some(Notice::HigherSeverity) => return self.replace(),
+            (None, None) if reason == Some(PageReason::SevereMember) => return self.replace(),
             (None, None) => return self.update(prior, None),
             (None | Some(Acknowledged::InPagerDuty), Some(rest)) => rest,
             (Some(_), _) => return self.replace(),
@@ -224,7 +227,7 @@ impl<'a> Conversation<'a> {
         // If the acknowledgement has ended in PagerDuty, people are paged already. And a user may have acknowledged the
         // incident since the last poll, without having seen a new alert of the group.
         let must_page = prior.acknowledged.is_some()
-            || matches!(self.issue.notice(), Some(Notice::NewAlert | Notice::HigherSeverity))
+            || matches!(reason, Some(PageReason::NewMember | PageReason::SevereMember))
             || self.dialect.silenced.contains(self.issue.episode, prior.since);
         // The retry does without the REST API, whose failure must not hold back a page.
         let progress = must_page.then(|| prior.with_acknowledged(Acknowledged::Possibly));

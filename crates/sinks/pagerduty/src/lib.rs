@@ -23,7 +23,7 @@
 //! | opened | a `trigger` with the issue's [id](tidegate_event::IssueKey::id) as `dedup_key` |
 //! | updated | another `trigger`, which replaces the data of the open alert |
 //! | more severe | a `resolve` and a `trigger`, because an acknowledged incident notifies nobody again |
-//! | a member of a group is [more severe](tidegate_event::Notice::HigherSeverity) | the same; only the `trigger` if the REST API shows no acknowledgement |
+//! | a member of a group is [more severe](tidegate_sink::PageReason::SevereMember) | the same; only the `trigger` if the REST API shows no acknowledgement |
 //! | acknowledged | a `trigger` and an `acknowledge`; only the `trigger` if the acknowledgement came from this incident |
 //! | no longer acknowledged | a `resolve` and a `trigger`, because the Events API cannot take an acknowledgement back |
 //! | closed | a `resolve` of that `dedup_key`, which PagerDuty ignores if no such alert is open |

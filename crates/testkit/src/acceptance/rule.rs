@@ -54,7 +54,7 @@ pub(super) const ONE_COPY: Rule = Rule {
 pub(super) const NOTIFIES: Rule = Rule {
     name: "a_higher_severity_notifies",
     expectation: "people are notified of a higher severity, even after a lost response or an acknowledgement",
-    hint: "store `severity` in the receipt, and send a new message or alert if `Delivery::must_notify` is true",
+    hint: "send a new message or alert if `Delivery::page_reason` returns a reason",
 };
 
 pub(super) const STORED: Rule = Rule {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{to_moved, to_plain, without_text};
+use tidegate_event::internal::{AtDestination, to_moved, to_plain, without_text};
 use tidegate_event::{Event, IssueEvent, Notice, Severity};
 use tidegate_sink::Delivery;
 
@@ -171,11 +171,21 @@ fn for_purpose(issue: &IssueEvent, purpose: Purpose, mute: Option<&str>, deliver
         if let Some(note) = mute {
             shown.cause = format!("{note}\n{}", issue.cause);
         }
+        AtDestination::Alert { severity: shown.severity, is_acknowledged: false, may_be_closed: false }
+            .attach(&mut shown);
         return Some(shown);
     }
     let has_ended = delivered.may_be_acknowledged && issue.acknowledgement().is_none() && !issue.is_closed();
-    let notice = if has_ended { Notice::AcknowledgementEnded } else { purpose.notice()? };
-    Some(issue.clone().with_notice(notice))
+    let notice = if has_ended { Some(Notice::AcknowledgementEnded) } else { purpose.notice() };
+    let state = delivered.at_destination();
+    // First messages and closes are the bulk of a storm, and need no copy.
+    let is_first = state == AtDestination::Nothing && delivered.receipt.is_none();
+    if notice.is_none() && (is_first || issue.is_closed()) {
+        return None;
+    }
+    let mut issue = notice.into_iter().fold(issue.clone(), IssueEvent::with_notice);
+    state.attach(&mut issue);
+    Some(issue)
 }
 
 /// Returns the text from which the ID of a delivery is derived. An event that is sent several times has several IDs.

@@ -3,9 +3,8 @@
 use bytes::Bytes;
 use http::{Method, Request};
 use serde_json::{Value, json};
-use tidegate_event::Notice;
 use tidegate_http::{Call, Step};
-use tidegate_sink::{Receipt, SinkError};
+use tidegate_sink::{PageReason, Receipt, SinkError};
 
 use super::merge::Replacement;
 use super::{Change, Conversation, Next, status_path};
@@ -80,7 +79,7 @@ impl Conversation<'_> {
         if previous.is_some_and(|previous| previous < self.issue.severity) {
             return payload::replace(&format!("The severity has risen to {}.", self.issue.severity));
         }
-        if self.issue.notice() == Some(Notice::HigherSeverity) {
+        if self.page_reason == Some(PageReason::SevereMember) {
             return payload::replace("The group has a new critical alert, or one that has become more severe.");
         }
         payload::replace("The acknowledgement has ended.")

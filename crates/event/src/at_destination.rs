@@ -1,0 +1,29 @@
+use crate::{IssueEvent, Severity};
+
+/// The alert that a destination has before a delivery. The reason to page follows from it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AtDestination {
+    /// It has none, or has paged nobody for it.
+    Nothing,
+    /// It has accepted an open event.
+    Alert {
+        /// The severity that people know.
+        severity: Severity,
+        /// Whether it may be acknowledged.
+        is_acknowledged: bool,
+        /// Whether a failed request may have closed it without opening the next one.
+        may_be_closed: bool,
+    },
+}
+
+impl AtDestination {
+    /// Returns the state that is attached to an event; `None` if the receipt of the delivery must show it.
+    pub fn of(issue: &IssueEvent) -> Option<Self> {
+        issue.facts.presentation().at_destination
+    }
+
+    /// Attaches it to an event.
+    pub fn attach(self, issue: &mut IssueEvent) {
+        issue.facts.presentation_mut().at_destination = Some(self);
+    }
+}
