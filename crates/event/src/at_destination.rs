@@ -3,11 +3,11 @@ use crate::{IssueEvent, Severity};
 /// The alert that a destination has before a delivery. The reason to page follows from it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AtDestination {
-    /// It has none, or has paged nobody for it.
+    /// It has accepted no event.
     Nothing,
     /// It has accepted an open event.
     Alert {
-        /// The severity that people know.
+        /// The severity of that event.
         severity: Severity,
         /// Whether it may be acknowledged.
         is_acknowledged: bool,

@@ -61,9 +61,6 @@ pub(crate) struct Delivered {
     /// A failed request may have closed the alert of a pager without opening the next one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_be_closed: bool,
-    /// The page that is due if the problem returns.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) withheld_page: Option<WithheldPage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) receipt: Option<Receipt>,
     /// The number of attempts, for the history.
@@ -96,14 +93,6 @@ pub(crate) struct Delivered {
     pub(crate) is_rejected_alone: bool,
     #[serde(default, skip_serializing)]
     pub(crate) rejected_page: Option<Severity>,
-}
-
-/// A page that the destination has not sent, because the accepted event only waited to close.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum WithheldPage {
-    First,
-    RiseFrom(Severity),
 }
 
 /// An episode whose close was not sent: the issue has returned within `group_interval`, or its service is still stopped.
@@ -150,17 +139,8 @@ impl Delivered {
         if self.may_be_closed || self.is_moving { None } else { self.accepted.map(|(severity, _)| severity) }
     }
 
-    /// Returns the severity that people know; `None` before the first page.
-    fn paged_severity(&self) -> Option<Severity> {
-        match self.withheld_page {
-            Some(WithheldPage::First) => None,
-            Some(WithheldPage::RiseFrom(severity)) => Some(severity),
-            None => self.accepted.map(|(severity, _)| severity),
-        }
-    }
-
     pub(super) fn at_destination(&self) -> AtDestination {
-        let Some(severity) = self.paged_severity() else { return AtDestination::Nothing };
+        let Some((severity, _)) = self.accepted else { return AtDestination::Nothing };
         let is_acknowledged = self.acknowledgement.is_some() || self.may_be_acknowledged;
         AtDestination::Alert { severity, is_acknowledged, may_be_closed: self.may_be_closed }
     }

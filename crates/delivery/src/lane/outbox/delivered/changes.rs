@@ -3,7 +3,7 @@
 use tidegate_event::{Event, IssueEvent, Notice, time};
 use tidegate_sink::{Keeps, Receipt, SinkError};
 
-use super::{Delivered, Fingerprint, WithheldPage};
+use super::{Delivered, Fingerprint};
 use crate::lane::outbox::Purpose;
 use crate::lane::outbox::settle::Ended;
 
@@ -22,11 +22,6 @@ impl Delivered {
         }
 
         let issue = ended.waiting.issue();
-        self.withheld_page = match self.paged_severity() {
-            _ if !issue.is_some_and(IssueEvent::waits_to_close) => None,
-            None => Some(WithheldPage::First),
-            Some(paged) => (paged < stamp.severity).then_some(WithheldPage::RiseFrom(paged)),
-        };
         (self.accepted, self.accepted_order) = (Some((stamp.severity, at)), stamp.order);
         self.is_recovered = issue.is_some_and(IssueEvent::is_recovered);
         self.circumstances = issue.map(|issue| issue.facts.circumstances().clone()).unwrap_or_default();
