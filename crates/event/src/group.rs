@@ -17,6 +17,9 @@ pub struct GroupContent {
     pub firing: usize,
     /// The most severe open alerts, then those that have closed last. A large group lists only some of its alerts.
     pub alerts: Vec<GroupedAlert>,
+    /// The index of the alert whose remedy and guide the group shows; `None` if it shows none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lead: Option<usize>,
 }
 
 /// An alert in a group.
@@ -89,7 +92,12 @@ impl Notice {
 impl GroupContent {
     /// Creates the content of a group with `firing` open alerts.
     pub fn new(labels: Labels, firing: usize, alerts: Vec<GroupedAlert>) -> Self {
-        Self { labels, firing, alerts }
+        Self { labels, firing, alerts, lead: None }
+    }
+
+    /// Returns the built-in kind of its [lead](Self::lead).
+    pub(crate) fn lead_kind(&self) -> Option<&'static Kind> {
+        self.alerts.get(self.lead?).filter(|lead| lead.routing_labels.is_none())?.kind()
     }
 
     pub(crate) fn text_bytes(&self) -> usize {
@@ -105,19 +113,27 @@ impl GroupedAlert {
     ///
     /// It leaves out the labels that can change while an issue of tidegate is open, such as `severity`.
     pub fn fingerprint(&self, event: &IssueEvent) -> String {
-        if self.labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
+        if !self.is_own() {
             return self.labels.fingerprint();
         }
-        let kind = self.labels.value("alertname").and_then(|name| Kind::named(name));
-        let is_built_in = kind.is_some_and(|kind| !kind.needs_target())
-            && self.annotations.value(TITLE).is_none()
-            && self.labels.value("notification").is_none();
+        let is_built_in =
+            self.kind().is_some_and(|kind| !kind.needs_target()) && self.labels.value("notification").is_none();
         let key = &event.key;
         let is_of_source = |name| key.source_labels().value(name).is_some() && key.extra_labels().value(name).is_none();
         let is_stable =
             |name| name != "severity" && (BASE_LABELS.contains(&name) || !(is_built_in || is_of_source(name)));
         let labels = self.labels.iter().filter(|(name, _)| is_stable(&***name));
         labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
+    }
+
+    fn is_own(&self) -> bool {
+        self.labels.value("origin").is_some_and(|origin| &**origin == "tidegate")
+    }
+
+    /// Returns its kind, unless it is from a rule, a check or another program.
+    fn kind(&self) -> Option<&'static Kind> {
+        Kind::named(self.labels.value("alertname")?)
+            .filter(|_| self.is_own() && self.annotations.value(TITLE).is_none())
     }
 
     /// Returns the [labels that routes see](crate::IssueKey::routing_labels).

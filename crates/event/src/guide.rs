@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use crate::address::Address;
 use crate::kind::Kind;
-use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, text};
+use crate::{EventError, EventErrorKind, GroupContent, IssueEvent, IssueKey, Link, text};
 
 /// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
 const LONGEST_URL: usize = 500;
@@ -66,15 +66,21 @@ impl Guide {
     }
 
     /// Returns whether the guide has a section on this issue. It has none on alerts of Prometheus and on custom kinds.
+    ///
+    /// A group has the section of its [lead](crate::GroupContent::lead).
     pub fn explains(key: &IssueKey) -> bool {
-        Kind::of(key).is_some()
+        section(key).is_some()
     }
 
     /// Returns the URL of the section on this issue, if the guide is a page and [explains](Self::explains) the issue.
     pub fn url(&self, key: &IssueKey) -> Option<String> {
         let Location::Page(url) = &*self.0 else { return None };
-        Self::explains(key).then(|| format!("{url}#{}", key.kind()))
+        Some(format!("{url}#{}", section(key)?))
     }
+}
+
+fn section(key: &IssueKey) -> Option<&'static str> {
+    Some(key.group().map_or_else(|| Kind::of(key), GroupContent::lead_kind)?.name)
 }
 
 impl IssueEvent {
@@ -94,6 +100,6 @@ impl IssueEvent {
     /// [guide](Self::with_guide) is a command that [explains](Guide::explains) it.
     pub fn guide_command(&self) -> Option<String> {
         let Location::Command(command) = &*self.facts.presentation().guide.as_ref()?.0 else { return None };
-        Guide::explains(&self.key).then(|| format!("{command} {}", self.key.kind()))
+        Some(format!("{command} {}", section(&self.key)?))
     }
 }

@@ -335,6 +335,9 @@ impl Group {
     ) -> bool {
         self.has_changed = false;
         let event = self.next_event(random, now);
+        if let Some(last) = &mut self.last {
+            group_text::adopt_texts(last, &event);
+        }
         let is_same = |last: &IssueEvent| {
             last.severity == event.severity
                 && last.summary == event.summary

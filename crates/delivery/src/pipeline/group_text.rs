@@ -1,6 +1,8 @@
 //! The message about a group.
 
-use tidegate_event::internal::{is_permanent, stated, with_source_labels};
+use std::cmp::Reverse;
+
+use tidegate_event::internal::{is_own_or_raised, is_permanent, stated, with_source_labels};
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 use tidegate_sink::{Keeps, Profile};
 
@@ -114,15 +116,36 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
     let parts = [fixed_labels(key), of_sources, of_all];
     let labels: Labels =
         parts.iter().flat_map(Labels::iter).map(|(name, value)| (name.clone(), value.clone())).collect();
+    let lead = lead(members);
     let (summary, cause, remedy) = match members.firing().next() {
         Some(only) if members.firing_count() == 1 && ended.is_empty() => {
             (only.summary.clone(), cause_of_one(key, only), only.remedy.clone())
         }
-        _ => (summary(key, members, ended), cause(members, ended, &labels, &annotations), remedy_of_loss(members)),
+        _ => (
+            summary(key, members, lead.map(|(_, lead)| lead), ended),
+            cause(members, ended, &labels, &annotations),
+            lead.map(|(_, lead)| lead.remedy.clone()).unwrap_or_default(),
+        ),
     };
+    let lead = lead.map(|(index, _)| index).filter(|index| *index < firing.len());
     let alerts = firing.into_iter().chain(ended.iter().cloned()).collect();
-    let content = GroupContent::new(labels, members.firing_count(), alerts);
+    let mut content = GroupContent::new(labels, members.firing_count(), alerts);
+    content.lead = lead;
     Content { key: key.clone().with_annotations(annotations).with_group(content), severity, summary, cause, remedy }
+}
+
+/// Gives the `last` event of a version without leads the present texts, if nothing else has changed.
+///
+/// New words alone need no edit, which can reopen an incident that a person has resolved.
+pub(super) fn adopt_texts(last: &mut IssueEvent, present: &IssueEvent) {
+    let Some((former, content)) = last.key.group().zip(present.key.group()) else { return };
+    let is_reworded = (former.lead.is_none() && content.lead.is_some())
+        && (former.firing, &former.alerts) == (content.firing, &content.alerts)
+        && last.facts.circumstances() == present.facts.circumstances();
+    if is_reworded {
+        let IssueEvent { key, summary, cause, remedy, .. } = present.clone();
+        (last.key, last.summary, last.cause, last.remedy) = (key, summary, cause, remedy);
+    }
 }
 
 /// Returns the first firing members, at least one.
@@ -137,11 +160,14 @@ fn listed(members: &Members, capacity: Capacity) -> Vec<GroupedAlert> {
     members.firing().take(capacity.firing).take_while(has_room).map(GroupedAlert::from).collect()
 }
 
-/// Returns the remedy of a listed loss of data, which the usual reaction to the other members could make final.
-fn remedy_of_loss(members: &Members) -> Name {
-    let is_loss = |member: &&IssueEvent| is_permanent(&member.key);
-    let losses = members.firing().take(Capacity::USUAL.firing).filter(is_loss);
-    losses.max_by_key(|loss| loss.opened_at).map(|loss| loss.remedy.clone()).unwrap_or_default()
+/// Returns the member whose remedy the group shows, with its index: the most severe issue of tidegate that has not recovered.
+///
+/// Among equals, the latest loss of data comes first, because the usual reaction to the others could make it final.
+fn lead(members: &Members) -> Option<(usize, &IssueEvent)> {
+    let listed = members.firing().take(Capacity::USUAL.firing).enumerate();
+    let candidates = listed.filter(|(_, member)| is_own_or_raised(&member.key) && !member.is_recovered());
+    candidates
+        .min_by_key(|(_, member)| Reverse((member.severity, is_permanent(&member.key).then_some(member.opened_at))))
 }
 
 fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
@@ -150,7 +176,15 @@ fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
     format!("{}\n{}{location}", member.cause, member.key.kind()).trim_start().to_owned()
 }
 
-fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String {
+fn summary(key: &IssueKey, members: &Members, lead: Option<&IssueEvent>, ended: &[GroupedAlert]) -> String {
+    // A more severe alert of another program must not hide behind its title.
+    let worst = members.firing().take(Capacity::USUAL.firing).find(|member| !member.is_recovered());
+    if let Some(lead) = lead.filter(|lead| worst.is_some_and(|worst| worst.severity == lead.severity)) {
+        return match members.firing_count() - 1 {
+            0 => lead.summary.clone(),
+            others => format!("{} (and {others} more)", text::line(&lead.summary, LINE)),
+        };
+    }
     let count = match (members.firing_count(), ended) {
         (0, _) if members.has_deselected() => DESELECTED.to_owned(),
         (0, _) if members.held_count() > 0 => "Only muted or inhibited alerts are left".to_owned(),
@@ -174,9 +208,14 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     let shared = description(annotations);
     let firing_line = |member: &IssueEvent| {
         let line = line(state(member), &member.label_view(), member.title());
-        let own =
-            if member.key.origin() == Origin::Own { &member.cause } else { description(member.key.annotations()) };
-        if own.is_empty() || own == shared { line } else { format!("{line}\n  {}", text::line(own, DESCRIPTION)) }
+        let (own, limit) = if is_own_or_raised(&member.key) && !member.cause.is_empty() {
+            // A few members share the room of the list. 4: the line breaks and the indentation.
+            let share = (FIRING / members.firing_count()).saturating_sub(line.chars().count() + 4);
+            (&*member.cause, share.max(DESCRIPTION))
+        } else {
+            (description(member.key.annotations()), DESCRIPTION)
+        };
+        if own.is_empty() || own == shared { line } else { format!("{line}\n  {}", text::line(own, limit)) }
     };
     let closed_line = |alert: &GroupedAlert| {
         let state = if alert.expired { "no longer reported" } else { "resolved" };
