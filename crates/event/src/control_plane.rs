@@ -4,21 +4,24 @@ use chrono::{DateTime, Utc};
 
 use crate::{Name, Notification, Resource, Severity, Signal};
 
-/// A notification from the control plane that runs the monitored clusters. Each kind has a fixed message.
+/// An event of the control plane that runs the monitored clusters.
+///
+/// | call | notifies people | changes the monitoring | message |
+/// |---|---|---|---|
+/// | [`notify_and_stop_monitoring`](Self::notify_and_stop_monitoring), for a failed provisioning | yes | stops it | yours |
+/// | [`notify_and_resume_monitoring`](Self::notify_and_resume_monitoring), after the repair | yes | resumes it | yours |
+/// | [`notification`](Self::notification) | yes | no | fixed |
+/// | [`signals`](Self::signals), for an event of any kind | yes | as its variant describes | fixed |
 ///
 /// ```
 /// use chrono::{TimeZone, Utc};
-/// use tidegate_event::{ControlPlaneEvent, Resource, Signal};
+/// use tidegate_event::{ControlPlaneEvent, Signal};
 ///
 /// let at = Utc.with_ymd_and_hms(2026, 11, 24, 3, 0, 0).unwrap();
-/// let event = ControlPlaneEvent::InstancesProvisionFailed;
-/// let notification = event.notification("cp-7781", "orders", at);
-/// assert_eq!(notification.message, "Cluster instances failed to provision");
+/// let signals = ControlPlaneEvent::notify_and_stop_monitoring("cp-7781", "orders", "No capacity in eu-west-1a", at);
 ///
-/// // The notification, then the signal that takes the cluster out of service.
-/// let signals = event.signals(notification);
-/// let (resource, why) = (Resource::new().with_cluster("orders"), event.message().to_owned());
-/// assert_eq!(signals[1], Signal::Retired { resource, why });
+/// // Pass both to `Handle::publish`.
+/// assert!(matches!(signals[..], [Signal::Event(_), Signal::Retired { .. }]));
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -74,7 +77,33 @@ impl ControlPlaneEvent {
         }
     }
 
-    /// Returns the first revision of its notification about `cluster`, with the default severity.
+    /// Returns the signals for [`InstancesProvisionFailed`](Self::InstancesProvisionFailed): a notification with `message`,
+    /// and the end of the cluster's monitoring. Its issues close.
+    ///
+    /// Publish them together. The router ignores both if it has seen `id`, so give each attempt its own.
+    pub fn notify_and_stop_monitoring(
+        id: impl Into<String>,
+        cluster: impl Into<Name>,
+        message: impl Into<String>,
+        at: DateTime<Utc>,
+    ) -> Vec<Signal> {
+        let notification = Self::InstancesProvisionFailed.notification(id, cluster, at);
+        Self::with_effect(Notification { message: message.into(), ..notification })
+    }
+
+    /// Returns the signals for [`ClusterAvailable`](Self::ClusterAvailable), which undo
+    /// [`notify_and_stop_monitoring`](Self::notify_and_stop_monitoring).
+    pub fn notify_and_resume_monitoring(
+        id: impl Into<String>,
+        cluster: impl Into<Name>,
+        message: impl Into<String>,
+        at: DateTime<Utc>,
+    ) -> Vec<Signal> {
+        let notification = Self::ClusterAvailable.notification(id, cluster, at);
+        Self::with_effect(Notification { message: message.into(), ..notification })
+    }
+
+    /// Returns the first revision of its notification about `cluster`, with the default severity. It changes no monitoring.
     pub fn notification(self, id: impl Into<String>, cluster: impl Into<Name>, at: DateTime<Utc>) -> Notification {
         Notification::new(id, self.kind(), self.message(), at)
             .with_severity(self.severity())
@@ -82,12 +111,14 @@ impl ControlPlaneEvent {
     }
 
     /// Returns the signals to submit together: `notification` with the kind and message of this event, then the signal
-    /// that retires or restores its cluster. Without a cluster there is only the notification.
+    /// that stops or resumes the monitoring of its cluster. Without a cluster there is only the notification.
     ///
     /// If the notification is a repetition, the router ignores both. So give each attempt its own ID or revision.
     pub fn signals(self, notification: Notification) -> Vec<Signal> {
-        let notification =
-            Notification { kind: self.kind().into(), message: self.message().to_owned(), ..notification };
+        Self::with_effect(Notification { kind: self.kind().into(), message: self.message().to_owned(), ..notification })
+    }
+
+    fn with_effect(notification: Notification) -> Vec<Signal> {
         let effect = Self::effect_of(&notification);
         std::iter::once(notification.into()).chain(effect).collect()
     }
@@ -152,6 +183,20 @@ mod tests {
         assert_eq!(signals(ControlPlaneEvent::InstancesProvisionFailed), [retired]);
         assert_eq!(signals(ControlPlaneEvent::VolumesProvisionFailed), []);
         assert_eq!(signals(ControlPlaneEvent::ClusterAvailable), [Signal::Restored { resource: cluster }]);
+    }
+
+    #[test]
+    fn named_calls_keep_the_message() {
+        use ControlPlaneEvent::{ClusterAvailable, InstancesProvisionFailed};
+        let at = DateTime::UNIX_EPOCH;
+        for (event, signals) in [
+            (InstancesProvisionFailed, ControlPlaneEvent::notify_and_stop_monitoring("a", "orders", "Mine", at)),
+            (ClusterAvailable, ControlPlaneEvent::notify_and_resume_monitoring("a", "orders", "Mine", at)),
+        ] {
+            let fixed = event.notification("a", "orders", at);
+            let effect = event.signals(fixed.clone()).remove(1);
+            assert_eq!(signals, [Notification { message: "Mine".to_owned(), ..fixed }.into(), effect]);
+        }
     }
 
     #[test]

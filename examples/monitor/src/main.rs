@@ -44,9 +44,10 @@ async fn main() -> Result {
     let handle = router.handle();
     let running = tokio::spawn(router.run());
 
-    // Your control plane reports a failed job like this. The router sends each ID once.
-    let failure = ControlPlaneEvent::InstancesProvisionFailed;
-    handle.publish([failure.notification("job-1", "example", SystemClock::new().now())]).await?;
+    // Your control plane reports a failed job like this. The router sends each ID once, and closes that cluster's issues.
+    let message = "Cluster instances failed to provision: no capacity in eu-west-1a";
+    let now = SystemClock::new().now();
+    handle.publish(ControlPlaneEvent::notify_and_stop_monitoring("job-1", "example", message, now)).await?;
 
     tokio::spawn(async move { tokio::signal::ctrl_c().await.map(|()| handle.stop()) });
     Ok(running.await??.into_result()?)

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::ControlPlaneEvent;
 use tidegate::serde_json::{self, Value, json};
 use tidegate_testkit::kurrentdb::Cluster;
 use tidegate_testkit::model::{CloudWatchService, LogsService, OpsgenieService, SlackService};
@@ -61,7 +60,7 @@ async fn each_service_receives_its_events() -> Result<(), Box<dyn std::error::Er
     let received = || {
         [
             is_posted("Memory"),
-            is_posted(ControlPlaneEvent::InstancesProvisionFailed.message()),
+            is_posted("no capacity in eu-west-1a"),
             opsgenie.alerts().iter().any(|alert| alert.message.contains("Memory")),
             logs.events("orders/node1_2113").iter().any(|event| event.message.contains("A line of the server")),
             metrics.series().iter().any(|series| series.dimensions.get("cluster").is_some_and(|name| name == "orders")),
