@@ -124,6 +124,7 @@ pub(crate) struct EpisodeMute {
     pub(crate) episode: EpisodeId,
     pub(crate) duration: Option<Duration>,
     pub(crate) author: String,
+    pub(crate) reason: String,
     /// The destination in which a person has requested it.
     pub(crate) origin: Option<Name>,
     /// The isolated tenant to which it is limited.

@@ -9,7 +9,7 @@ use chrono::TimeDelta;
 use tidegate_base::{Clock, Random};
 use tidegate_event::{Acknowledgement, EpisodeId, Name, figure};
 use tidegate_sink::{Listener, OpenAlert, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use crate::engine::AcknowledgementChange;
@@ -20,7 +20,7 @@ use crate::source_task::backoff;
 use crate::{Handle, RouterError, RouterErrorKind};
 
 /// How long a connection must last to count as working. Otherwise one that fails at once would hide its failure.
-const STEADY: Duration = Duration::from_secs(10);
+pub(crate) const STEADY: Duration = Duration::from_secs(10);
 /// The longest wait that a service can request.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_mins(15);
 
@@ -32,6 +32,7 @@ const NOT_ALLOWED: &str = "You are not on the list of users who may respond to t
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Connection {
     connected_at: Option<Instant>,
+    pub(crate) failed_at: Option<Instant>,
     /// The last error.
     pub(crate) error: Option<String>,
 }
@@ -41,15 +42,17 @@ impl Connection {
         self.connected_at.is_some_and(|at| at.elapsed() >= STEADY)
     }
 
+    /// Returns whether its first attempt has neither connected nor failed.
+    pub(crate) fn is_unanswered(&self) -> bool {
+        self.connected_at.is_none() && self.error.is_none()
+    }
+
     /// Returns the state as if a reload had not ended the connection `before`. A failure since then replaces that one.
     pub(crate) fn continuing(&self, before: &Self) -> Self {
         if self.error.is_some() {
             return self.clone();
         }
-        Self {
-            connected_at: self.connected_at.map(|at| before.connected_at.unwrap_or(at)),
-            error: before.error.clone(),
-        }
+        Self { connected_at: self.connected_at.map(|at| before.connected_at.unwrap_or(at)), ..before.clone() }
     }
 }
 
@@ -96,6 +99,8 @@ pub(crate) struct ListenerTask {
     pub(crate) handle: Handle,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) connection: watch::Sender<Connection>,
+    /// Ends the backoff, but not a wait that the service has requested.
+    pub(crate) retry: Arc<Notify>,
 }
 
 impl ListenerTask {
@@ -113,13 +118,15 @@ impl ListenerTask {
             let ended = guarded("listener", &self.key.name, async { self.listener.listen(self).await }).await;
             let error = ended.unwrap_or_else(|panic| SinkError::new(SinkErrorKind::Unavailable, panic));
             let why = error.words();
-            let before = self.connection.send_replace(Connection { connected_at: None, error: Some(why.clone()) });
+            let failed = Connection { connected_at: None, failed_at: Some(Instant::now()), error: Some(why.clone()) };
+            let before = self.connection.send_replace(failed);
             failures = if before.is_working() { 1 } else { failures.saturating_add(1) };
             if failures == 1 || before.error.as_ref() != Some(&why) {
                 tracing::warn!(connection = %self.key.name, why, "cannot receive responses to alerts; trying again");
             }
             let requested = error.retry_after().unwrap_or_default().min(LONGEST_RETRY_AFTER);
-            tokio::time::sleep(backoff(failures, random).max(requested)).await;
+            tokio::time::sleep(requested).await;
+            _ = tokio::time::timeout(backoff(failures, random).saturating_sub(requested), self.retry.notified()).await;
         }
     }
 
@@ -127,14 +134,20 @@ impl ListenerTask {
         self.handle.ask(|reply| Request::Targets { connection: self.key.clone(), episode, reply }).await
     }
 
-    async fn mute(&self, target: Target, duration: Option<Duration>, author: String) -> Result<(), RouterError> {
+    async fn mute(
+        &self,
+        target: Target,
+        duration: Option<Duration>,
+        author: String,
+        reason: String,
+    ) -> Result<(), RouterError> {
         let origin = Some(target.alert.destination);
-        let mute = EpisodeMute { episode: target.episode, duration, author, origin, tenant: target.tenant };
+        let mute = EpisodeMute { episode: target.episode, duration, author, reason, origin, tenant: target.tenant };
         self.handle.ask(|reply| Request::MuteEpisode(mute, reply)).await?
     }
 
     async fn apply(&self, response: Response) -> Result<Reply, RouterError> {
-        let Response { destination, episode, action, user, author, .. } = response;
+        let Response { destination, episode, action, user, author, note, .. } = response;
         let mut targets = self.targets(Some(episode)).await?;
         targets.retain(|target| target.alert.destination == destination);
         if targets.is_empty() {
@@ -148,7 +161,8 @@ impl ListenerTask {
         let author = if author.trim().is_empty() { user } else { author };
         let text = match action {
             ResponseAction::Acknowledge => {
-                let acknowledgement = Acknowledgement::new(author, self.clock.now()).with_origin(destination);
+                let acknowledgement =
+                    Acknowledgement::new(author, self.clock.now()).with_origin(destination).with_note(note);
                 self.handle.respond(episode, AcknowledgementChange::Give(acknowledgement), target.tenant).await?;
                 let repeated = |earlier: Acknowledgement| format!("Already acknowledged by {}.", earlier.author);
                 target.alert.acknowledgement.map_or_else(|| "Acknowledged.".to_owned(), repeated)
@@ -158,11 +172,11 @@ impl ListenerTask {
                 "The alert is no longer acknowledged.".to_owned()
             }
             ResponseAction::Mute(duration) => {
-                self.mute(target, Some(duration), author).await?;
+                self.mute(target, Some(duration), author, note).await?;
                 format!("Muted for {}.", figure::span(TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX)))
             }
             ResponseAction::MuteUntilResolved => {
-                self.mute(target, None, author).await?;
+                self.mute(target, None, author, note).await?;
                 "Muted until it is resolved.".to_owned()
             }
             _ => return Ok(Reply::Refused("This action is not supported.".to_owned())),

@@ -80,18 +80,26 @@ pub struct Response {
     pub user: String,
     /// The name of the person.
     pub author: String,
+    /// The note of an acknowledgement, or the reason of a mute; empty if there is none. The router cuts it to 500 characters.
+    pub note: String,
 }
 
 impl Response {
     /// Creates a response of the user with the ID `user`, which is also the author.
     pub fn new(destination: Name, episode: EpisodeId, action: ResponseAction, user: impl Into<String>) -> Self {
         let user = user.into();
-        Self { destination, episode, action, author: user.clone(), user }
+        Self { destination, episode, action, author: user.clone(), user, note: String::new() }
     }
 
     /// Sets the name of the person.
     pub fn with_author(mut self, author: impl Into<String>) -> Self {
         self.author = author.into();
+        self
+    }
+
+    /// Sets the note.
+    pub fn with_note(mut self, note: impl Into<String>) -> Self {
+        self.note = note.into();
         self
     }
 }

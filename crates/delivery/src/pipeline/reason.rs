@@ -23,6 +23,8 @@ pub enum HoldReason {
     AfterDuplicate(DateTime<Utc>),
     /// It only waits to close.
     Recovered,
+    /// It is about the listener of this integration, whose deliveries fail too or have just recovered.
+    OwnOutage,
     /// The destination may have an alert, but this rule excludes the issue now.
     Deselected(&'static str),
 }
@@ -42,7 +44,7 @@ impl HoldReason {
         match self {
             Self::Mute(_) => "mute",
             Self::Inhibition(_) => "inhibition",
-            Self::Delay(_) | Self::AfterDuplicate(_) => "delay",
+            Self::Delay(_) | Self::AfterDuplicate(_) | Self::OwnOutage => "delay",
             Self::Duplicate(_) => "duplicate",
             Self::Recovered => "recovered",
             Self::Deselected(_) => "deselected",
@@ -69,6 +71,9 @@ impl HoldReason {
                 format!("another alert has reported this incident, so this one waits until {}", figure::time(*end))
             }
             Self::Recovered => "it has recovered, and is sent only if the problem returns".to_owned(),
+            Self::OwnOutage => {
+                "it is about this integration, and is sent only if it outlasts the outage of its service".to_owned()
+            }
             Self::Deselected(rule) => format!("it gets no pages or reminders, because {rule}"),
         }
     }

@@ -1,5 +1,6 @@
 //! The steps of the pipeline for one integration.
 
+mod outage;
 mod path;
 mod streams;
 
@@ -12,6 +13,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::internal::stated;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
 
+pub(super) use self::outage::Outage;
 pub(super) use self::path::{Path, separate_ids};
 use super::decide::received_at;
 use super::escalations::{Escalation, FAILING_FOR, Step, StepDelivery, Wait};
@@ -31,6 +33,8 @@ pub struct Recipient<'a> {
     integration: &'a Integration,
     lane: &'a mut AlertLane,
     state: &'a mut RecipientState,
+    /// Whether its last request has failed.
+    is_down: bool,
     is_failing: bool,
     /// Whether it fails only by rejections. They count for the rejected issues, and for its own `sink-unavailable`.
     is_rejecting: bool,
@@ -40,13 +44,14 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.set_form(Form::of(lane.outbox.profile()));
-        Self { integration, lane, state, is_failing: false, is_rejecting: false }
+        Self { integration, lane, state, is_down: false, is_failing: false, is_rejecting: false }
     }
 
     /// Reads from the gate whether the integration is failing. Then the next step of an escalation does not wait.
     #[must_use]
     pub fn with_gate(mut self, gate: &Gate, now: DateTime<Utc>) -> Self {
         self.is_rejecting = gate.is_only_rejecting();
+        self.is_down = !self.is_rejecting && gate.has_failed_for(Duration::ZERO, now);
         self.is_failing = self.is_rejecting || gate.has_failed_for(FAILING_FOR, now);
         self
     }
@@ -77,6 +82,7 @@ impl<'a> Recipient<'a> {
             marked.extend(self.state.escalations.scheduled().cloned());
         }
         marked.extend(self.lane.outbox.take_rerouted());
+        marked.extend(self.follow_outage(now));
         marked
     }
 
@@ -135,9 +141,14 @@ impl<'a> Recipient<'a> {
         })
     }
 
-    fn delivery(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> StepDelivery {
+    fn has_accepted(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> bool {
         let (RecipientState { singles, groups, .. }, outbox) = (&*self.state, &self.lane.outbox);
-        if singles.has_accepted(issue, outbox, now) || groups.has_accepted(issue, path.identity.as_ref(), outbox, now) {
+        singles.has_accepted(issue, outbox, now) || groups.has_accepted(issue, path.identity.as_ref(), outbox, now)
+    }
+
+    fn delivery(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> StepDelivery {
+        let (groups, outbox) = (&self.state.groups, &self.lane.outbox);
+        if self.has_accepted(issue, path, now) {
             return StepDelivery::Accepted;
         }
         let is_rejected =
@@ -296,7 +307,9 @@ impl<'a> Recipient<'a> {
         let delay =
             is_held.then(|| HoldReason::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay)));
         let has_recovered = stated(&issue.key).waits_for_streams && !self.has_alert(issue, path.identity.as_ref(), now);
-        path.hold = reason.and_then(HoldReason::of).or(delay).or(has_recovered.then_some(HoldReason::Recovered));
+        let outage = self.is_held_by_outage(issue, path, now).then_some(HoldReason::OwnOutage);
+        path.hold =
+            reason.and_then(HoldReason::of).or(delay).or(has_recovered.then_some(HoldReason::Recovered)).or(outage);
     }
 
     /// Passes an issue to its group, or treats it as a single one.
@@ -398,7 +411,7 @@ impl<'a> Recipient<'a> {
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        let RecipientState { singles, groups, releases, escalations, .. } = &*self.state;
-        [singles.wake(), groups.wake(), releases.wake(), escalations.wake()].into_iter().flatten().min()
+        let RecipientState { singles, groups, releases, escalations, outage, .. } = &*self.state;
+        [singles.wake(), groups.wake(), releases.wake(), escalations.wake(), outage.wake()].into_iter().flatten().min()
     }
 }

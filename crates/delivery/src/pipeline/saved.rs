@@ -16,6 +16,7 @@ use super::escalations::Escalations;
 use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
+use super::recipient::Outage;
 use super::releases::{RELEASED, ReleaseRecord, Releases};
 use super::{Effects, RecipientState, Singles, as_issue, is_group};
 use crate::lane::ISSUES;
@@ -154,6 +155,7 @@ impl SavedGroups {
             releases: Releases::new(lane.destination()),
             escalations: Escalations::default(),
             failure: (false, false),
+            outage: Outage::None,
             ended: Vec::new(),
             holds: HashMap::default(),
             // After an edit, the issues that the lane lacks are new to it.

@@ -11,6 +11,7 @@ use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Severity};
 
 use super::escalations::{Escalations, Wait};
 use super::groups::Groups;
+use super::recipient::Outage;
 use super::releases::Releases;
 use super::saved::close_abandoned;
 use super::{Due, Effects, HoldReason, OpenDeliveries, OpenDelivery, Singles};
@@ -36,6 +37,7 @@ pub struct RecipientState {
     pub(super) escalations: Escalations,
     /// The failure of the integration in the last run: whether it has failed, and whether it has for all issues.
     pub(super) failure: (bool, bool),
+    pub(super) outage: Outage,
     /// The ends of listed members from before a restart. They follow the open members in the first run.
     pub(super) ended: Vec<Arc<Event>>,
     /// Whether the destination may have open issues that the lane lacks, from a router that could not save.

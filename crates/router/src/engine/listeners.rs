@@ -10,7 +10,7 @@ use tidegate_detect::{Condition, IssueDetails, Ledger};
 use tidegate_event::{EpisodeId, IssueKey, Name, Origin, Resource, Severity};
 use tidegate_sink::{DeliveryId, Listener, Sink};
 use tokio::runtime;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
@@ -19,11 +19,13 @@ use super::integrations::Integrations;
 use super::issues::plain;
 use crate::guard::panic_message;
 use crate::lease::LeaseWatch;
-use crate::listener_task::{Connection, ConnectionKey, ConnectionOwner, ListenerTask, Target};
+use crate::listener_task::{Connection, ConnectionKey, ConnectionOwner, ListenerTask, STEADY, Target};
 use crate::{Handle, Integration, LISTENER_UNAVAILABLE};
 
 /// How long a connection fails until the issue opens.
 const REPORT_AFTER: Duration = Duration::from_mins(2);
+/// The longest wait for the last attempt before that. A new connection needs time to count as working.
+const LAST_ATTEMPT: Duration = STEADY.saturating_add(Duration::from_secs(5));
 const REMEDY: &str = "Check the credentials of the integration and the network. Until then, acknowledge alerts on the \
     status page or on the command line.";
 
@@ -53,6 +55,9 @@ struct Running {
     former: Connection,
     /// When it last worked, or else when it started.
     worked_at: Instant,
+    retry: Arc<Notify>,
+    /// The start of the last attempt before its issue opens.
+    retried_at: Option<Instant>,
     /// The last finding about it.
     reported: Option<Status>,
 }
@@ -82,14 +87,30 @@ impl Running {
         self.connection.borrow().continuing(&self.former)
     }
 
+    fn restart_timer(&mut self) {
+        (self.worked_at, self.retried_at) = (Instant::now(), None);
+    }
+
+    /// Returns whether one more attempt has failed. The service may have recovered during the backoff.
+    fn still_fails(&mut self, connection: &Connection) -> bool {
+        if connection.is_unanswered() {
+            return true;
+        }
+        let retried_at = *self.retried_at.get_or_insert_with(|| {
+            let now = Instant::now();
+            self.retry.notify_waiters();
+            now
+        });
+        connection.failed_at >= Some(retried_at) || retried_at.elapsed() >= LAST_ATTEMPT
+    }
+
     /// Returns the issue and its condition if that has changed.
     fn check(&mut self) -> Option<(IssueKey, Condition)> {
-        let name = &self.integration;
         let connection = self.connection();
         let status = if connection.is_working() {
-            self.worked_at = Instant::now();
+            self.restart_timer();
             Status::Working
-        } else if self.worked_at.elapsed() >= REPORT_AFTER {
+        } else if self.worked_at.elapsed() >= REPORT_AFTER && self.still_fails(&connection) {
             Status::Failing(connection.error.as_deref().unwrap_or("the service does not respond").to_owned())
         } else {
             return None;
@@ -97,6 +118,7 @@ impl Running {
         if self.reported.replace(status.clone()).as_ref() == Some(&status) {
             return None;
         }
+        let name = &self.integration;
         let condition = match status {
             Status::Working => Condition::cleared(format!("Integration {name} receives responses again.")),
             Status::Failing(why) => Condition::Met(unavailable(name, &why)),
@@ -188,11 +210,16 @@ impl Listeners {
     fn start(&mut self, key: ConnectionKey, integration: Name, Member { sink, listener, .. }: Member) {
         let (sender, connection) = watch::channel(Connection::default());
         let (handle, clock) = (self.handle.clone(), Arc::clone(&self.clock));
-        let task = ListenerTask { key: key.clone(), listener, handle, clock, connection: sender };
+        let retry = Arc::new(Notify::new());
+        let task =
+            ListenerTask { key: key.clone(), listener, handle, clock, connection: sender, retry: Arc::clone(&retry) };
         let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let task = self.tasks.spawn(task.run(self.lease.clone(), self.random.fork()));
         let (former, worked_at) = (Connection::default(), Instant::now());
-        self.running.insert(key, Running { integration, sink, task, connection, former, worked_at, reported: None });
+        self.running.insert(
+            key,
+            Running { integration, sink, task, connection, former, worked_at, retry, retried_at: None, reported: None },
+        );
     }
 
     /// Returns the timers of the connection that an integration runs, if any.
@@ -235,7 +262,7 @@ impl Listeners {
     pub(super) fn check(&mut self) -> Effects {
         if !self.lease.is_valid() {
             // They are disconnected on purpose.
-            self.running.values_mut().for_each(|running| running.worked_at = Instant::now());
+            self.running.values_mut().for_each(Running::restart_timer);
             return Effects::default();
         }
         Effects::of_reports(self.running.values_mut().filter_map(Running::check))

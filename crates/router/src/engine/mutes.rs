@@ -139,7 +139,9 @@ impl Mutes {
             Err(error) if members.is_empty() => return Err(error),
             Err(_) => {}
         }
-        let mut mute = Mute::of_episode(request.episode, &members, request.duration, now).with_author(&request.author);
+        let mut mute = Mute::of_episode(request.episode, &members, request.duration, now)
+            .with_author(&request.author)
+            .with_reason(&request.reason);
         (mute.id, mute.matcher.integration) =
             (request.id(), request.tenant.as_deref().map(MuteMatcher::integrations_of));
         Ok(MuteChange::Add(Box::new(mute)))

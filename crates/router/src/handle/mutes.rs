@@ -36,7 +36,8 @@ impl Handle {
         duration: Option<Duration>,
         author: impl Into<String> + Send,
     ) -> Result<(), RouterError> {
-        let mute = EpisodeMute { episode, duration, author: author.into(), origin: None, tenant: None };
+        let mute =
+            EpisodeMute { episode, duration, author: author.into(), reason: String::new(), origin: None, tenant: None };
         self.ask(|reply| Request::MuteEpisode(mute, reply)).await?
     }
 

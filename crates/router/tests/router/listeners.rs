@@ -17,7 +17,7 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::acknowledgements::lasting;
 use crate::alerts::{alert, last, submit};
-use crate::mock_sink::MockSink;
+use crate::mock_sink::{self, MockSink};
 use crate::world::{Running, World, integration, issues_and_notifications, run, settle, skip, wait};
 
 #[derive(Clone, Copy, PartialEq)]
@@ -74,8 +74,11 @@ impl Service {
     }
 
     async fn click(&self, destination: &str, episode: EpisodeId, action: ResponseAction, user: &str) -> Reply {
+        self.respond(Response::new(destination.into(), episode, action, user)).await
+    }
+
+    async fn respond(&self, response: Response) -> Reply {
         let (reply, replied) = oneshot::channel();
-        let response = Response::new(destination.into(), episode, action, user);
         assert!(self.requests.send(Request::Respond(response, reply)).await.is_ok());
         let reply = replied.await.expect("a reply");
         settle().await;
@@ -313,6 +316,61 @@ async fn a_failing_listener_is_an_issue_and_delays_no_alert() {
         wait(80).await;
         assert_eq!(ops.sink.accepted().last().map(String::as_str), Some("listener-unavailable ops closed"));
     }
+}
+
+/// Starts a router whose integration `ops` has a failing listener. The integration `other` works.
+async fn with_failing_listener(world: &World) -> (Running, Channel, MockSink) {
+    let (ops, other) = (Channel::new("ops", &Service::new(Mode::Refuses), "anna"), MockSink::new("other"));
+    let builder = world.router().with_integration(integration("ops", &ops));
+    (run(builder.with_integration(integration("other", &other))).await, ops, other)
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_integration_gets_no_alert_about_an_outage_that_is_over() {
+    for kind in [SinkErrorKind::Unreachable, SinkErrorKind::Unavailable] {
+        for seconds in [110, 118, 125, 200, 330] {
+            let (_router, ops, other) = with_failing_listener(&World::new()).await;
+            ops.sink.always(mock_sink::Response::Fail(kind));
+            wait(seconds).await;
+            ops.sink.always(mock_sink::Response::Accept);
+            ops.service.set_mode(Mode::Works);
+            wait(200).await;
+
+            let mut received = ops.sink.accepted();
+            // The service may have applied the failed request, so it needs the close.
+            received.retain(|line| !(kind.may_have_applied() && line == "listener-unavailable ops closed"));
+            assert_eq!(received, [""; 0], "{kind:?} for {seconds} s");
+            let is_reported = other.accepted().contains(&"listener-unavailable ops open".to_owned());
+            assert_eq!(is_reported, seconds > 120, "{kind:?} for {seconds} s");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_integration_gets_the_alert_about_a_listener_that_fails_beyond_the_outage() {
+    let (_router, ops, _) = with_failing_listener(&World::new()).await;
+    ops.sink.always(mock_sink::Response::Fail(SinkErrorKind::Unreachable));
+    wait(200).await;
+    ops.sink.always(mock_sink::Response::Accept);
+    wait(200).await;
+    assert_eq!(ops.sink.accepted(), ["listener-unavailable ops open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_response_carries_its_note() {
+    let (world, service) = (World::new(), Service::new(Mode::Works));
+    let ops = Channel::new("ops", &service, "anna");
+    let router = run(world.router().with_integration(integration("ops", &ops))).await;
+    router.publish(world.level("a", 0.9)).await;
+    settle().await;
+    let response = |action, note: &str| Response::new("ops".into(), ops.episode(), action, "anna").with_note(note);
+
+    service.respond(response(ResponseAction::Acknowledge, &"on it ".repeat(200))).await;
+    let note = last(&ops.sink).acknowledgement().expect("an acknowledgement").note.clone();
+    assert!(note.starts_with("on it on it") && note.chars().count() <= 500, "{note}");
+
+    service.respond(response(ResponseAction::MuteUntilResolved, "a new disk")).await;
+    assert!(mutes(&router).await[0].ends_with("by anna: a new disk"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,57 @@
+//! Keeps `listener-unavailable` from the integration that it is about, while that cannot deliver either.
+//!
+//! Otherwise the alert would be the first message after the outage, while the listener still waits to reconnect.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{IssueEvent, IssueKey, Resource};
+
+use super::{Path, Recipient};
+use crate::{LISTENER_UNAVAILABLE, later};
+
+/// The time after an outage in which the listener can reconnect. It exceeds the listener's longest backoff.
+const RECONNECTION: Duration = Duration::from_mins(2);
+
+/// The outage of an integration.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::pipeline) enum Outage {
+    #[default]
+    None,
+    Ongoing,
+    /// It has ended, and the listener has until this time.
+    Ended(DateTime<Utc>),
+}
+
+impl Outage {
+    fn next(self, is_down: bool, now: DateTime<Utc>) -> Self {
+        match self {
+            _ if is_down => Self::Ongoing,
+            Self::Ongoing => Self::Ended(later(now, RECONNECTION)),
+            Self::Ended(end) if now < end => self,
+            Self::Ended(_) | Self::None => Self::None,
+        }
+    }
+
+    pub(super) fn wake(self) -> Option<DateTime<Utc>> {
+        if let Self::Ended(end) = self { Some(end) } else { None }
+    }
+}
+
+impl Recipient<'_> {
+    /// Updates the outage. Returns the issue of its listener if the hold of that begins or ends.
+    pub(super) fn follow_outage(&mut self, now: DateTime<Utc>) -> Option<IssueKey> {
+        let before = self.state.outage;
+        self.state.outage = before.next(self.is_down, now);
+        ((before == Outage::None) != (self.state.outage == Outage::None)).then(|| self.listener_issue())
+    }
+
+    /// Returns whether the outage holds an issue. An alert that the destination has accepted still gets its updates.
+    pub(super) fn is_held_by_outage(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> bool {
+        self.state.outage != Outage::None && issue.key == self.listener_issue() && !self.has_accepted(issue, path, now)
+    }
+
+    fn listener_issue(&self) -> IssueKey {
+        IssueKey::new(LISTENER_UNAVAILABLE, Resource::new().with_part(self.integration.name().clone()))
+    }
+}
