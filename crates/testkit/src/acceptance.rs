@@ -6,6 +6,9 @@
 //! | part | checks |
 //! |---|---|
 //! | conformance | the rules of [`conformance`](crate::conformance) |
+//! | groups | the real router sends a group; it is one alert, and closes with its last member |
+//! | pagers | each [reason to page](tidegate_sink::PageReason) pages, and edits and recoveries do not; needs [`Mock::paged`] |
+//! | listener | it connects, passes on a response, reports a lost connection and prints no secret; needs [`SinkTests::with_response`] |
 //! | network faults | the kind of error for a closed port and each HTTP fault; whole issues despite random faults |
 //! | lost responses | the real router sends an opening, a rise in severity, a close and a batch; each request fails once |
 //! | acknowledgement | the alert stays open; a later rise notifies, and the close ends it |
@@ -40,12 +43,15 @@
 
 mod channel;
 mod crashes;
+mod incident;
+mod listener;
 mod log;
 mod lost;
 mod machine;
 mod mock;
 mod models;
 mod network;
+mod pager;
 mod rejections;
 mod remote;
 mod rule;
@@ -54,6 +60,7 @@ mod time;
 
 use std::fmt::{self, Debug};
 use std::rc::Rc;
+use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
@@ -63,7 +70,7 @@ use tidegate_sink::{Sink, SinkErrorKind};
 pub use self::channel::Channel;
 #[doc(hidden)]
 pub use self::log::Log;
-pub use self::mock::{Endpoint, HttpMock, Mock, serve};
+pub use self::mock::{Endpoint, HttpMock, Mock, Paged, serve};
 #[doc(hidden)]
 pub use self::network::{ClosedPort, assert_faults, assert_unreachable, deliver_until_accepted};
 #[doc(hidden)]
@@ -92,6 +99,9 @@ pub struct SinkTests<S, M, E = Server> {
     rejected: Option<Event>,
     deletion: Option<IssueAction<M>>,
     rotation: Option<(Action<M>, Action<M>)>,
+    response: Option<IssueAction<M>>,
+    disconnect: Option<Action<M>>,
+    listener_timeout: Duration,
     slow: Vec<M>,
     failing: Vec<M>,
     error_responses: Vec<Fault>,
@@ -141,6 +151,9 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             rejected: None,
             deletion: None,
             rotation: None,
+            response: None,
+            disconnect: None,
+            listener_timeout: Duration::from_secs(45),
             slow: Vec::new(),
             failing: Vec::new(),
             error_responses: Vec::new(),
@@ -186,6 +199,25 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         self
     }
 
+    /// Sets the function that acknowledges an issue's episode in the service, as a user would. It enables the rules for the
+    /// listener, which must then use the URL of the mock.
+    pub fn with_response(mut self, acknowledge: impl Fn(&M, &IssueEvent) + 'static) -> Self {
+        self.response = Some(Rc::new(acknowledge));
+        self
+    }
+
+    /// Sets the function that closes the listener's connection, such as a WebSocket. A listener that polls over HTTP needs none.
+    pub fn with_disconnect(mut self, disconnect: impl Fn(&M) + 'static) -> Self {
+        self.disconnect = Some(Rc::new(disconnect));
+        self
+    }
+
+    /// Sets the longest wait for the listener, in real time. It must exceed the interval of its polls. Default: 45 s.
+    pub fn with_listener_timeout(mut self, timeout: Duration) -> Self {
+        self.listener_timeout = timeout;
+        self
+    }
+
     /// Adds mocks that queue requests: an accepted event must be applied already.
     pub fn with_slow(mut self, mocks: impl IntoIterator<Item = M>) -> Self {
         self.slow.extend(mocks);
@@ -210,12 +242,12 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         self
     }
 
-    /// Runs all tests, and prints each case before it starts. Returns the names of the skipped conformance rules.
+    /// Runs all tests, and prints each case before it starts. Returns the names of the skipped rules.
     ///
     /// # Panics
     /// If a test fails. The message names the broken rule and the fix; the last printed line names the case.
     pub async fn run(self) -> Vec<&'static str> {
-        let report: Report = self.check_rules().await;
+        let report = self.report().await;
         println!("{report}");
         report.assert_passed();
         self.check_log().await;
@@ -224,6 +256,14 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         self.check_rejections().await;
         self.check_crashes().await;
         report.skipped()
+    }
+
+    /// Checks only the conformance, the groups, the pages and the listener. Unlike [`run`](Self::run), it does not panic.
+    pub async fn report(&self) -> Report {
+        let mut report = self.check_rules().await;
+        self.check_pages(&mut report).await;
+        self.check_listener(&mut report).await;
+        report
     }
 
     /// Starts an empty service, and builds a sink for it.

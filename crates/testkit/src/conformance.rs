@@ -46,6 +46,8 @@ use tidegate_sink::{Delivery, Outcome, Profile, Sink};
 use self::failure::Failing;
 pub use self::failure::Failure;
 pub use self::report::{Report, Verdict};
+#[cfg(feature = "acceptance")]
+pub(crate) use self::{failure::all_texts, report::Rule, rules::rules};
 use crate::attempts::Attempts;
 #[cfg(feature = "server")]
 use crate::server::Fault;
@@ -273,7 +275,7 @@ impl<S, F> Debug for Suite<S, F> {
 
 /// The reason why a rule did not pass.
 #[derive(Debug)]
-enum Breach {
+pub(crate) enum Breach {
     /// The actual result.
     Broken(String),
     /// The missing information.
@@ -282,7 +284,7 @@ enum Breach {
 
 impl Breach {
     /// Adds the circumstances to a broken rule.
-    fn when(self, when: &str) -> Self {
+    pub(crate) fn when(self, when: &str) -> Self {
         match self {
             Self::Broken(result) => Self::Broken(format!("{when}: {result}")),
             skipped @ Self::Skipped(_) => skipped,
@@ -290,7 +292,7 @@ impl Breach {
     }
 }
 
-fn broken<T>(result: impl Into<String>) -> Result<T, Breach> {
+pub(crate) fn broken<T>(result: impl Into<String>) -> Result<T, Breach> {
     Err(Breach::Broken(result.into()))
 }
 

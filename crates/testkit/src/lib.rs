@@ -3,7 +3,7 @@
 //!
 //! | | |
 //! |---|---|
-//! | `acceptance` | all tests for a sink in one call: rules, network faults, secrets, crashes; feature `acceptance` |
+//! | `acceptance` | all tests for a sink in one call: rules, pages, listeners, network faults, secrets, crashes; feature `acceptance` |
 //! | [`conformance`] | the part of these tests that needs no server and no runtime |
 //! | [`model`] | mocks of remote services: Slack, PagerDuty, Opsgenie, webhooks, CloudWatch |
 //! | [`faults`] | sinks and stores that fail by script, seed or closure |
@@ -75,6 +75,9 @@
 //!
 //! A run can take half a minute in a debug build. The sink must implement `Debug`. `cargo test -- --nocapture` lists each skipped rule with the method
 //! that enables it, such as `with_secrets`.
+//!
+//! For a pager, implement `Mock::paged`, and for a listener call `with_response`. Otherwise the tests cannot detect most missed pages
+//! and responses. `examples/custom-sink` does both.
 //!
 //! For logs or metrics, implement `Mock::has_stored`, or the tests cannot detect lost events. They do not count copies of these
 //! events; if the sink declares `with_deduplication`, report duplicates in `Mock::violations`.

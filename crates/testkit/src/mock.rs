@@ -1,5 +1,7 @@
 //! [mockall] mocks of all traits, for tests that expect certain calls.
 //!
+//! A required method without an expectation panics. An optional one keeps its default until you call its `expect_` method.
+//!
 //! To simulate a service use [`model`](crate::model); to simulate failures use [`faults`](crate::faults).
 //!
 //! ```
@@ -16,76 +18,28 @@
 //! # });
 //! ```
 
+mod calls;
+mod defaults;
+
 use async_trait::async_trait;
 use bytes::Bytes;
-use chrono::{DateTime, Utc};
-use futures::stream::BoxStream;
 use mockall::mock;
-use tidegate_base::Clock;
-use tidegate_detect::{Detector, Finding};
-use tidegate_event::{Cursor, Signal};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate_source::{Intake, Source, SourceError};
-use tidegate_store::{Append, Change, Chunk, EventLog, Mark, Position, Space, StateStore, StoreError};
+use tidegate_http::{Request, Transport, TransportError};
+use tidegate_sink::{OpenAlert, Reply, Responder, Response};
+use tidegate_store::{Change, Space, StateStore, StoreError};
+
+pub use self::defaults::{MockClock, MockDetector, MockEventLog, MockListener, MockSink, MockSource};
 
 mock! {
-    /// A mock of [`Clock`]. [`ManualClock`](crate::ManualClock) is easier to use.
+    /// A mock of [`Responder`]. [`TestResponder`](crate::TestResponder) is easier to use.
     #[derive(Debug)]
-    pub Clock {}
-
-    impl Clock for Clock {
-        fn now(&self) -> DateTime<Utc>;
-    }
-}
-
-mock! {
-    /// A mock of [`Source`].
-    #[derive(Debug)]
-    pub Source {}
+    pub Responder {}
 
     #[async_trait]
-    impl Source for Source {
-        fn name(&self) -> &str;
-        async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError>;
-    }
-}
-
-mock! {
-    /// A mock of [`Detector`].
-    #[derive(Debug)]
-    pub Detector {}
-
-    impl Detector for Detector {
-        fn kind(&self) -> &str;
-        fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>);
-        fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>);
-    }
-}
-
-mock! {
-    /// A mock of [`Sink`].
-    #[derive(Debug)]
-    pub Sink {}
-
-    #[async_trait]
-    impl Sink for Sink {
-        fn profile(&self) -> &Profile;
-        async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError>;
-        async fn probe(&self) -> Result<Probe, SinkError>;
-    }
-}
-
-mock! {
-    /// A mock of [`EventLog`].
-    #[derive(Debug)]
-    pub EventLog {}
-
-    #[async_trait]
-    impl EventLog for EventLog {
-        async fn append(&self, append: Append) -> Result<Position, StoreError>;
-        async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError>;
-        async fn release(&self, before: Position) -> Result<(), StoreError>;
-        async fn marks(&self) -> Result<Vec<Mark>, StoreError>;
+    impl Responder for Responder {
+        fn connected(&self);
+        async fn respond(&self, response: Response) -> Reply;
+        async fn open_alerts(&self) -> Vec<OpenAlert>;
     }
 }
 
@@ -98,5 +52,16 @@ mock! {
     impl StateStore for StateStore {
         async fn load(&self, space: Space, prefix: &str) -> Result<Vec<(String, Bytes)>, StoreError>;
         async fn save(&self, changes: &[Change]) -> Result<(), StoreError>;
+    }
+}
+
+mock! {
+    /// A mock of [`Transport`].
+    #[derive(Debug)]
+    pub Transport {}
+
+    #[async_trait]
+    impl Transport for Transport {
+        async fn send(&self, request: Request<Bytes>) -> Result<tidegate_http::Response<Bytes>, TransportError>;
     }
 }

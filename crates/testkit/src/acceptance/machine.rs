@@ -12,7 +12,7 @@ use async_trait::async_trait;
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, Sample, Signal};
-use tidegate_router::{Handle, Integration, Router, Subscription};
+use tidegate_router::{Handle, Integration, Route, Router, Subscription};
 use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_store::{MemoryLog, MemoryState};
 use tokio::runtime::{self, Runtime};
@@ -34,6 +34,7 @@ pub(super) struct Machine {
     log: Arc<MemoryLog>,
     state: Arc<MemoryState>,
     pub(super) processes: Shared<u32>,
+    route: Option<Route>,
     /// The log lines and samples that the first router has confirmed.
     pub(super) published: Shared<Vec<Event>>,
     /// The last event of each episode that reached the sink.
@@ -43,6 +44,10 @@ pub(super) struct Machine {
 }
 
 impl Machine {
+    pub(super) fn with_route(route: Option<Route>) -> Self {
+        Self { route, ..Self::default() }
+    }
+
     /// Runs a router until it crashes or `script` ends.
     pub(super) async fn run(
         &self,
@@ -80,7 +85,8 @@ impl Machine {
         let state = CrashingState::new(self.state.clone(), bridge.crash.clone(), random.fork());
         let detector = Threshold::builder(METRIC, Measure::value(METRIC, "1"), Rule::at_once(0.8)).with_critical(0.95);
         let profile = bridge.profile().clone();
-        let subscription = Subscription::new(profile.kinds());
+        let subscription =
+            self.route.iter().cloned().fold(Subscription::new(profile.kinds()), Subscription::with_route);
         let router = Router::builder()
             .with_detector(detector.build().expect("valid limits"))
             .with_storage(log, state)

@@ -23,6 +23,11 @@ pub trait Mock: Clone + Send + Sync + 'static {
         None
     }
 
+    /// Returns how a pager has paged for an issue's episode. It enables the rules for pagers.
+    fn paged(&self, _issue: &IssueEvent) -> Option<Paged> {
+        None
+    }
+
     /// Returns the number of messages that repeat an earlier one without a note about it.
     fn unmarked_duplicates(&self) -> usize {
         0
@@ -32,6 +37,16 @@ pub trait Mock: Clone + Send + Sync + 'static {
     fn has_stored(&self, _event: &Event) -> Option<bool> {
         None
     }
+}
+
+/// The pages of an episode in a service.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Paged {
+    /// How often the service has started to page people. An edit does not count.
+    pub pages: usize,
+    /// Whether it goes on paging by itself now, because the alert is open and not acknowledged. Always `false` for a service
+    /// that pages once for each request.
+    pub keeps_paging: bool,
 }
 
 /// The mock of an HTTP service.

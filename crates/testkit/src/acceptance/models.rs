@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_event::{Event, IssueEvent};
 
-use super::{HttpMock, Mock};
+use super::{HttpMock, Mock, Paged};
 use crate::conformance::Shown;
 use crate::model::{LogsService, OpsgenieService, PagerDutyService, SlackService, WebhookReceiver};
 
@@ -28,12 +28,26 @@ macro_rules! connect {
 }
 
 connect!(OpsgenieService {
+    fn paged(&self, issue: &IssueEvent) -> Option<Paged> {
+        let (mut alerts, episode) = (self.alerts(), issue.episode.to_string());
+        alerts.retain(|alert| alert.episode() == Some(&episode));
+        let keeps_paging = alerts.iter().any(|alert| alert.is_open() && !self.is_acknowledged(&alert.id));
+        Some(Paged { pages: alerts.len(), keeps_paging })
+    }
+
     fn view(&self, issue: &IssueEvent) -> Option<Shown> {
         Some(self.shown(issue))
     }
 });
 
 connect!(PagerDutyService {
+    fn paged(&self, issue: &IssueEvent) -> Option<Paged> {
+        let (mut alerts, episode) = (self.alerts(), issue.episode.to_string());
+        alerts.retain(|alert| alert.episode() == Some(&episode));
+        let keeps_paging = alerts.iter().any(|alert| alert.is_open() && !alert.acknowledged);
+        Some(Paged { pages: alerts.len(), keeps_paging })
+    }
+
     fn view(&self, issue: &IssueEvent) -> Option<Shown> {
         Some(self.shown(issue))
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, Event, EventKind, IssueEvent, Severity};
-use tidegate_router::IntegrationStatus;
+use tidegate_router::{Handle, IntegrationStatus, Route};
 use tidegate_sink::Sink;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
@@ -30,7 +30,11 @@ pub(super) struct Remote(mpsc::Sender<Step>);
 
 impl Remote {
     pub(super) fn start(sink: impl Sink + 'static) -> Self {
-        let machine = Machine::default();
+        Self::start_with(sink, None)
+    }
+
+    pub(super) fn start_with(sink: impl Sink + 'static, route: Option<Route>) -> Self {
+        let machine = Machine::with_route(route);
         let bridge = machine.bridge(sink, Crash::never());
         let (sender, steps) = mpsc::channel::<Step>();
         tokio::task::spawn_blocking(move || {
@@ -79,6 +83,21 @@ impl Remote {
         self.run(async |process| {
             process.handle.clear(sample::key(KIND), "The disk has space again.").await.expect("the router runs");
             process.accepted(IssueEvent::is_closed).await
+        })
+        .await
+    }
+
+    /// Makes a change, waits for `time` and for all deliveries, and returns the last event that the sink has received.
+    pub(super) async fn change(
+        &self,
+        time: Duration,
+        change: impl AsyncFnOnce(&Handle) + Send + 'static,
+    ) -> Option<IssueEvent> {
+        self.run(async move |process| {
+            change(&process.handle).await;
+            pass_time(time + process.profile.update_interval(), JUMP).await;
+            process.wait_until(|status| status.issues_waiting == 0).await;
+            process.machine.issues.lock().values().next_back().cloned()
         })
         .await
     }

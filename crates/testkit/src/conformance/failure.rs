@@ -82,7 +82,7 @@ async fn deliver_each_kind(sink: &impl Sink) -> (Vec<SinkError>, Vec<Outcome>) {
 }
 
 /// Returns all texts of an error: `Display`, `Debug` and its sources.
-fn all_texts(error: &SinkError) -> String {
+pub(crate) fn all_texts(error: &SinkError) -> String {
     let sources = std::iter::successors(error.source(), |error| (*error).source());
     sources.fold(format!("{error} {error:?} {error:#?}"), |text, error| format!("{text} {error} {error:?}"))
 }

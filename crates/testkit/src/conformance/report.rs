@@ -21,12 +21,12 @@ pub struct Report {
 
 /// A rule with the texts for the author of a sink.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Rule {
-    pub(super) name: &'static str,
+pub(crate) struct Rule {
+    pub(crate) name: &'static str,
     /// The rule that it builds on; may be empty.
-    pub(super) after: &'static str,
-    pub(super) expectation: &'static str,
-    pub(super) hint: &'static str,
+    pub(crate) after: &'static str,
+    pub(crate) expectation: &'static str,
+    pub(crate) hint: &'static str,
 }
 
 /// The result of a rule.
@@ -41,7 +41,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    pub(super) fn new(result: Result<Result<(), Breach>, Box<dyn Any + Send>>) -> Self {
+    pub(crate) fn new(result: Result<Result<(), Breach>, Box<dyn Any + Send>>) -> Self {
         match result {
             Ok(Ok(())) => Self::Passed,
             Ok(Err(Breach::Broken(result))) => Self::Broken(result),
@@ -52,7 +52,7 @@ impl Verdict {
 }
 
 impl Report {
-    pub(super) fn add(&mut self, rule: Rule, verdict: Verdict) {
+    pub(crate) fn add(&mut self, rule: Rule, verdict: Verdict) {
         self.rules.push((rule, verdict));
     }
 

@@ -17,6 +17,8 @@ macro_rules! rules {
         $report.add(rule, Verdict::new(result));
     )+};
 }
+#[cfg(feature = "acceptance")]
+pub(crate) use rules;
 
 pub(super) async fn run<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S, F>) -> Report {
     let mut report = Report::default();

@@ -9,6 +9,8 @@ mod conformance;
 mod kurrentdb;
 #[cfg(feature = "mock")]
 mod mock;
+#[cfg(feature = "acceptance")]
+mod pagers;
 #[cfg(feature = "server")]
 mod server;
 mod services;

@@ -1,14 +1,22 @@
 //! Each trait has a mock with configurable results.
 
+use std::sync::Arc;
+
 use futures::executor::block_on;
 use futures::stream::{self, StreamExt};
 use tidegate_base::Clock;
 use tidegate_detect::{Condition, Detector, Finding};
 use tidegate_event::{Cursor, Signal};
-use tidegate_sink::{Probe, Sink};
+use tidegate_http::{Call, Transport};
+use tidegate_sink::{
+    FieldValues, Listener, Outcome, Probe, Reply, Responder, Response, ResponseAction, Sink, SinkError, SinkErrorKind,
+};
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 use tidegate_store::{Append, Change, Chunk, EventLog, Position, Space, StateStore, StoreError, StoreErrorKind};
-use tidegate_testkit::mock::{MockClock, MockDetector, MockEventLog, MockSink, MockSource, MockStateStore};
+use tidegate_testkit::mock::{
+    MockClock, MockDetector, MockEventLog, MockListener, MockResponder, MockSink, MockSource, MockStateStore,
+    MockTransport,
+};
 use tidegate_testkit::sample;
 
 #[test]
@@ -86,4 +94,62 @@ fn stores() {
         assert_eq!(state.load(Space::Key, "").await.unwrap().len(), 1);
         state.save(&[Change::delete(Space::Key, "a")]).await.unwrap();
     });
+}
+
+#[test]
+fn optional_methods_keep_their_default_until_they_are_expected() {
+    let delivery = sample::delivery(sample::notification("a"));
+    let (batch, fields) = (std::slice::from_ref(&delivery), FieldValues::default());
+    let mut sink = MockSink::new();
+    sink.expect_deliver().times(1).returning(|_| Ok(vec![Outcome::Untouched]));
+    assert_eq!(block_on(sink.deliver_with_fields(batch, &[])).unwrap().len(), 1);
+    assert_eq!(sink.preview_with_fields(&delivery, &fields).unwrap(), sample::notification("a").message);
+    assert!(sink.listener().is_none());
+
+    sink.expect_deliver_with_fields().times(1).returning(|_, _| Ok(Vec::new()));
+    sink.expect_preview().returning(|_| Ok("mine".to_owned()));
+    sink.expect_listener().returning(|| Some(Arc::new(MockListener::new())));
+    assert!(block_on(sink.deliver_with_fields(batch, &[])).unwrap().is_empty());
+    assert_eq!(sink.preview_with_fields(&delivery, &fields).unwrap(), "mine");
+    assert!(sink.listener().is_some_and(|listener| listener.allows("anna") && listener.tokens().is_empty()));
+
+    sink.checkpoint();
+    assert!(sink.listener().is_none());
+
+    let mut detector = MockDetector::new();
+    assert_eq!((detector.save_progress(), detector.reports_silence()), (None, true));
+    detector.expect_save_progress().return_const(Some("1".to_owned()));
+    assert_eq!(detector.save_progress().as_deref(), Some("1"));
+}
+
+#[test]
+#[should_panic(expected = "fewer than expected 1")]
+fn an_expected_optional_method_must_be_called() {
+    MockSink::new().expect_listener().times(1).returning(|| None);
+}
+
+#[test]
+fn listener_and_responder() {
+    let mut responder = MockResponder::new();
+    responder.expect_connected().times(1).return_const(());
+    responder.expect_respond().returning(|response| Reply::Saved(response.note));
+    let mut listener = MockListener::new();
+    listener.expect_allows().returning(|user| user == "anna");
+    listener.expect_listen().returning(|responder| {
+        responder.connected();
+        SinkError::new(SinkErrorKind::Unreachable, "the connection was closed")
+    });
+
+    assert!(!listener.allows("ben"));
+    assert_eq!(block_on(listener.listen(&responder)).kind(), SinkErrorKind::Unreachable);
+    let response = Response::new("pager".into(), sample::episode(1), ResponseAction::Acknowledge, "anna");
+    assert_eq!(block_on(responder.respond(response.with_note("on it"))).text(), "on it");
+}
+
+#[test]
+fn transport() {
+    let mut transport = MockTransport::new();
+    transport.expect_send().returning(|request| Ok(tidegate_http::Response::new(request.uri().to_string().into())));
+    let request = Call::get("https://pager.example", "/me").build().unwrap();
+    assert_eq!(block_on(transport.send(request)).unwrap().body(), "https://pager.example/me");
 }

@@ -53,3 +53,18 @@ async fn passes_the_tests_of_every_sink() {
     // The sink has no notifications, and PagerDuty does not report what happened to an accepted event.
     assert_eq!(tests.run().await, ["a_notification_is_revised", "what_is_accepted_is_applied"]);
 }
+
+#[tokio::test]
+async fn passes_the_rules_for_pagers_and_listeners_with_an_api_key() {
+    const API_KEY: &str = "s3cret-api-key";
+    let sink = |url: &str| {
+        let builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_endpoint(url);
+        builder.with_api_key(Secret::literal(API_KEY)).with_api_endpoint(url).build().expect("a sink")
+    };
+    let tests = SinkTests::http(|| service().with_api_key(API_KEY), sink)
+        .with_secrets([KEY, API_KEY])
+        .with_response(|mock, issue| assert!(mock.acknowledge_by_hand(&issue.key.id())));
+    let report = tests.report().await;
+    report.assert_passed();
+    assert!(!report.skipped().iter().any(|rule| rule.contains("listen") || rule.contains("pages")), "{report}");
+}

@@ -1,5 +1,6 @@
 //! Buttons, acknowledgements and links, against the mock with Socket Mode.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tidegate_base::Secret;
@@ -7,12 +8,14 @@ use tidegate_event::{Acknowledgement, IssueEvent, Notice};
 use tidegate_sink::{Outcome, Receipt, Reply, Response, ResponseAction, Sink as _, SinkError, SinkErrorKind};
 use tidegate_sink_slack::{SlackBuilder, SlackSink};
 use tidegate_testkit::TestResponder;
+use tidegate_testkit::acceptance::{Mock, SinkTests, serve};
 use tidegate_testkit::model::{SlackMessage, SlackService, SlackSocketMode};
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::Server;
 use tokio::task::JoinHandle;
 
 use crate::common::{CHANNEL, HOOK, TOKEN, bot, later, next, now, ok, service};
+use crate::network::FastClock;
 
 const APP_TOKEN: &str = "xapp-1-A0TIDE00001-1-s3cret";
 
@@ -200,4 +203,34 @@ fn a_reminder_is_a_reply_in_the_channel_with_the_link() {
         reply["text"].as_str().is_some_and(|text| text.starts_with("Reminder") && text.ends_with(&link)),
         "{reply}"
     );
+}
+
+/// The mock of Slack with its sockets, which start with its server.
+#[derive(Clone)]
+struct App(SlackService, Arc<OnceLock<SlackSocketMode>>);
+
+impl Mock for App {
+    fn violations(&self) -> Vec<String> {
+        self.0.complaints()
+    }
+}
+
+#[tokio::test]
+async fn listener_passes_the_rules_of_every_listener() {
+    let start = async |App(slack, sockets)| {
+        sockets.set(slack.start_socket_mode(APP_TOKEN).await).expect("one start");
+        serve(&slack).await
+    };
+    let sink =
+        |url: &str| builder(APP_TOKEN).with_endpoint(url).build().expect("a sink").with_clock(FastClock::default());
+    let click = |App(slack, sockets): &App, _: &IssueEvent| {
+        sockets.wait().click(&slack.messages()[0], "Acknowledge", "U01", "anna").expect("a button and a connection");
+    };
+    let tests = SinkTests::new(|| App(service(), Arc::default()), start, sink)
+        .with_secrets([TOKEN, APP_TOKEN])
+        .with_response(click)
+        .with_disconnect(|App(_, sockets)| sockets.wait().close_connections());
+    let report = tests.report().await;
+    report.assert_passed();
+    assert!(!report.skipped().iter().any(|rule| rule.contains("listen")), "{report}");
 }

@@ -22,7 +22,7 @@ fn sink(url: &str) -> SlackSink {
 
 /// A clock that runs a second with each reading, for deliveries that are repeated without a wait.
 #[derive(Default)]
-struct FastClock(AtomicU32);
+pub(crate) struct FastClock(AtomicU32);
 
 impl Clock for FastClock {
     fn now(&self) -> DateTime<Utc> {
