@@ -26,13 +26,13 @@ struct Site {
 }
 
 impl Site {
-    /// Writes a configuration with the board, followed by `rest`.
+    /// Writes a configuration with the pager, followed by `rest`.
     async fn new(rest: &str) -> Self {
-        let server = Server::start(|_| text(200, "ok")).await;
+        let server = Server::start(|_| text(200, "[]")).await;
         let site = Self { folder: TempDir::new().expect("a folder"), server };
         site.configure(rest);
         site.write("node.log", "");
-        site.write("token", "b0ard-t0ken");
+        site.write("token", "p4ger-t0ken");
         site
     }
 
@@ -57,8 +57,8 @@ type = "tail"
 path = "node.log"
 
 [[integration]]
-name = "team-board"
-sink = "board"
+name = "on-call"
+sink = "pager"
 url = "{url}"
 token = {{ file = "token" }}
 {rest}"#
@@ -152,13 +152,13 @@ async fn wait_until(condition: impl Fn() -> bool) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn commands_use_the_registry() {
     let site = Site::new(DETECTOR).await;
-    assert_contains(&site.run("check --probe", 0), &["team-board", "projection-error", "the token is valid"]);
-    assert_contains(&site.run("schema", 0), &["\"board\"", "\"projection-error\""]);
-    assert_contains(&site.run("route origin=tidegate alertname=projection-error", 0), &["team-board"]);
+    assert_contains(&site.run("check --probe", 0), &["on-call", "projection-error", "the token is valid"]);
+    assert_contains(&site.run("schema", 0), &["\"pager\"", "\"projection-error\""]);
+    assert_contains(&site.run("route origin=tidegate alertname=projection-error", 0), &["on-call"]);
     assert_contains(&site.run("guide projection-error", 1), &["custom-agent: the guide has no section"]);
-    assert!(!site.has_received("/cards", ""));
-    assert_contains(&site.run("test", 0), &["team-board", "sent"]);
-    assert!(site.has_received("/cards", ""));
+    assert!(!site.has_received("/events", ""));
+    assert_contains(&site.run("test", 0), &["on-call", "sent"]);
+    assert!(site.has_received("/events", ""));
 
     site.configure(&DETECTOR.replace("quiet", "quite"));
     assert_contains(&site.run("check", 2), &["did you mean `quiet`?"]);
@@ -182,7 +182,7 @@ async fn help_names_the_program() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_reload_adds_the_detector_and_its_issue_reaches_the_board_and_the_page() {
+async fn a_reload_adds_the_detector_and_its_issue_reaches_the_pager_and_the_status_page() {
     let site = Site::new("").await;
     let agent = site.start();
     assert_contains(&agent.summary, &["custom-agent 1.2.0 runs with tidegate.toml"]);
@@ -191,13 +191,13 @@ async fn a_reload_adds_the_detector_and_its_issue_reaches_the_board_and_the_page
     site.configure(DETECTOR);
     assert_contains(&site.run("reload", 0), &["Reloaded", "projection-error"]);
     site.write("node.log", "projection orders FAULTED\n");
-    wait_until(|| site.has_received("/cards", "orders FAULTED")).await;
-    assert_contains(&agent.request("GET /", ""), &["200 OK", "FAULTED", "team-board"]);
+    wait_until(|| site.has_received("/events", "orders FAULTED")).await;
+    assert_contains(&agent.request("GET /", ""), &["200 OK", "FAULTED", "on-call"]);
     assert_contains(&site.run("mute projection-error --for 1h", 0), &["open now: 1", "custom-agent mute end"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_change_by_the_integrations_api_keeps_the_board() {
+async fn a_change_by_the_integrations_api_keeps_the_pager() {
     let site = Site::new(DETECTOR).await;
     let agent = site.start();
     let endpoint = site.server.url();
@@ -206,5 +206,5 @@ async fn a_change_by_the_integrations_api_keeps_the_board() {
     let response = agent.request("POST /integrate/v1/organizations/o/projects/p/integrations", &body);
     assert_contains(&response, &["HTTP/1.1 20"]);
     wait_until(|| site.run("status", 0).contains("slack-")).await;
-    assert_contains(&site.run("status", 0), &["team-board"]);
+    assert_contains(&site.run("status", 0), &["on-call"]);
 }

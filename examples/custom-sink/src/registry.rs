@@ -2,12 +2,12 @@
 
 use tidegate::config::Registry;
 
-/// Returns the standard registry with `sink = "board"` added.
+/// Returns the standard registry with `sink = "pager"` added.
 pub fn registry() -> Registry {
     register(Registry::standard())
 }
 
-/// Adds `sink = "board"` to a registry.
+/// Adds `sink = "pager"` to a registry.
 pub fn register(registry: Registry) -> Registry {
     registry.with_registration(crate::registration())
 }

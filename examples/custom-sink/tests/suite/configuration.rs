@@ -5,16 +5,23 @@ use tidegate::sink::Sink as _;
 use tidegate_example_custom_sink::registry;
 use tidegate_testkit::acceptance::serve;
 
-use crate::board::{BoardSink, MockBoard, TOKEN, configuration};
+use crate::mock::{MockPager, TOKEN, pager};
+
+/// Returns `pager.toml` with the address of the mock.
+fn configuration(url: &str) -> String {
+    include_str!("../../pager.toml")
+        .replace("https://pager.example/api", url)
+        .replace("{ env = \"PAGER_TOKEN\" }", &format!("\"{TOKEN}\""))
+}
 
 fn plan(text: &str) -> Result<Plan, ConfigErrors> {
-    Config::parse("board.toml", text)?.build(&registry())
+    Config::parse("pager.toml", text)?.build(&registry())
 }
 
 #[tokio::test]
 async fn a_probe_detects_an_invalid_token() {
-    let server = serve(&MockBoard::default()).await;
-    let sink = BoardSink::new(&server.url());
+    let server = serve(&MockPager::default()).await;
+    let sink = pager(&server.url());
     assert_eq!(sink.probe().await.expect("a valid token").proven(), ["the token is valid"]);
 
     let plan = plan(&configuration(&server.url()).replace(TOKEN, "another")).expect("a plan");
@@ -24,10 +31,10 @@ async fn a_probe_detects_an_invalid_token() {
 
 #[test]
 fn errors_have_a_location() {
-    let text = configuration("http://board.example/api");
+    let text = configuration("http://pager.example/api");
     let errors = plan(&text.replace("token =", "tokn =")).expect_err("a misspelt key").to_string();
-    assert!(errors.contains("unknown key `tokn` in integration `team-board`; did you mean `token`?"), "{errors}");
+    assert!(errors.contains("unknown key `tokn` in integration `on-call`; did you mean `token`?"), "{errors}");
 
     let errors = plan(&text).expect_err("plain HTTP").to_string();
-    assert!(errors.contains("--> board.toml:4:7") && errors.contains("https"), "{errors}");
+    assert!(errors.contains("--> pager.toml:4:7") && errors.contains("https"), "{errors}");
 }

@@ -1,6 +1,7 @@
-//! The sink against a mock board, and the guide that quotes the examples.
+//! The pager against a mock of its service, and the guide that quotes the examples.
 
-mod board;
 mod configuration;
 mod conformance;
 mod guide;
+mod mock;
+mod router;

@@ -1,127 +1,126 @@
-//! A mock of the board, and the sink connected to it.
+//! A mock of the pager service.
 
-use std::collections::BTreeMap;
-use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::collections::{BTreeMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard};
 
-use async_trait::async_trait;
-use bytes::Bytes;
-use http::{HeaderValue, Method, Request, Response};
-use serde::Deserialize;
-use tidegate::config::Config;
+use serde_json::{Value, json};
+use tidegate::base::Secret;
 use tidegate::event::IssueEvent;
-use tidegate::sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate_example_custom_sink::registry;
-use tidegate_testkit::acceptance::{HttpMock, Mock};
+use tidegate_example_custom_sink::{Pager, PagerConfig};
+use tidegate_http::{Bytes, Request, Response};
+use tidegate_testkit::acceptance::{HttpMock, Mock, Paged};
 use tidegate_testkit::conformance::Shown;
-use tidegate_testkit::server::{json, text};
+use tidegate_testkit::server::{self, text};
 
-pub(crate) const TOKEN: &str = "b0ard-t0ken";
-/// A text that the board rejects.
-pub(crate) const REJECTED: &str = "forbidden";
+pub(crate) const TOKEN: &str = "p4ger-t0ken";
+/// A cause that the service rejects.
+pub(crate) const REJECTED: &str = "rejected cause";
 
-#[derive(Debug, Deserialize)]
-struct Card {
-    key: String,
-    open: bool,
-    text: String,
+pub(crate) fn pager(url: &str) -> Pager {
+    Pager::new(PagerConfig { url: url.to_owned(), token: Secret::literal(TOKEN) }).expect("a valid URL")
 }
 
-/// The mock service. Clones share its cards.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct MockBoard {
-    cards: Arc<Mutex<BTreeMap<String, Card>>>,
-    is_token_revoked: Arc<AtomicBool>,
+/// Clones share the state.
+#[derive(Clone, Default)]
+pub(crate) struct MockPager(Arc<Mutex<Service>>);
+
+#[derive(Default)]
+pub(crate) struct Service {
+    pub(crate) alerts: BTreeMap<String, Alert>,
+    /// The IDs of the events that have paged.
+    paged: HashSet<String>,
+    /// The acknowledgements that are not confirmed, by their ID.
+    acknowledgements: BTreeMap<usize, Value>,
+    next_id: usize,
+    pub(crate) is_token_revoked: bool,
+    violations: Vec<String>,
 }
 
-impl MockBoard {
-    fn cards(&self) -> MutexGuard<'_, BTreeMap<String, Card>> {
-        self.cards.lock().unwrap_or_else(PoisonError::into_inner)
+#[derive(Default)]
+pub(crate) struct Alert {
+    pub(crate) is_open: bool,
+    /// The reason of each page.
+    pub(crate) pages: Vec<String>,
+    pub(crate) last_event: Value,
+}
+
+impl MockPager {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Service> {
+        self.0.lock().expect("no test panics with the lock")
     }
 
-    pub(crate) fn delete(&self, issue: &IssueEvent) {
-        self.cards().remove(&issue.episode.to_string());
+    /// Acknowledges an alert as the user `anna`.
+    pub(crate) fn acknowledge(&self, issue: &IssueEvent) {
+        let mut service = self.lock();
+        service.next_id += 1;
+        let id = service.next_id;
+        let given = json!({ "id": id, "alert": issue.episode, "user": "anna", "note": "restarting the node" });
+        service.acknowledgements.insert(id, given);
     }
 
-    pub(crate) fn set_token_revoked(&self, revoked: bool) {
-        self.is_token_revoked.store(revoked, Ordering::SeqCst);
+    /// Resolves an alert as a user would.
+    pub(crate) fn resolve(&self, issue: &IssueEvent) {
+        self.lock().alerts.entry(issue.episode.to_string()).and_modify(|alert| alert.is_open = false);
     }
 }
 
-impl Mock for MockBoard {
-    /// Returns none, because the board rejects each invalid request.
+impl Service {
+    fn apply(&mut self, event: Value) -> Response<Bytes> {
+        let field = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
+        for (name, limit) in [("title", 130), ("cause", 2_000), ("remedy", 2_000)] {
+            if field(name).encode_utf16().count() > limit {
+                self.violations.push(format!("the {name} has more than {limit} characters"));
+            }
+        }
+        if field("cause") == REJECTED {
+            return text(422, "this cause is not allowed");
+        }
+        if let Some(reason) = event["action"]["page"].as_str() {
+            let alert = self.alerts.entry(field("alert")).or_default();
+            alert.is_open = true;
+            alert.pages.extend(self.paged.insert(field("id")).then(|| reason.to_owned()));
+        }
+        if let Some(alert) = self.alerts.get_mut(&field("alert")).filter(|alert| alert.is_open) {
+            alert.is_open = event["action"] != "resolve";
+            alert.last_event = event;
+        }
+        text(200, "ok")
+    }
+}
+
+impl HttpMock for MockPager {
+    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
+        let mut service = self.lock();
+        let is_valid = request.headers().get("authorization").is_some_and(|value| *value == format!("Bearer {TOKEN}"));
+        if service.is_token_revoked || !is_valid {
+            return text(401, "invalid token");
+        }
+        let path: Vec<&str> = request.uri().path().split('/').skip(1).collect();
+        match (request.method().as_str(), path.as_slice()) {
+            ("GET", ["me"]) => text(200, "ok"),
+            ("POST", ["events"]) => service.apply(serde_json::from_slice(request.body()).expect("JSON")),
+            ("GET", ["acknowledgements"]) => server::json(200, &service.acknowledgements.values().cloned().collect()),
+            ("DELETE", ["acknowledgements", id]) => {
+                service.acknowledgements.remove(&id.parse().expect("a number"));
+                text(200, "ok")
+            }
+            _ => text(404, "not found"),
+        }
+    }
+}
+
+impl Mock for MockPager {
     fn violations(&self) -> Vec<String> {
-        Vec::new()
+        self.lock().violations.clone()
     }
 
     fn view(&self, issue: &IssueEvent) -> Option<Shown> {
-        let card = self.cards().get(&issue.episode.to_string()).map(|card| card.open);
-        Some(Shown { open: card == Some(true), copies: usize::from(card.is_some()) })
-    }
-}
-
-impl HttpMock for MockBoard {
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        let authorization = request.headers().get("authorization").map(HeaderValue::as_bytes);
-        if authorization != Some(format!("Bearer {TOKEN}").as_bytes()) || self.is_token_revoked.load(Ordering::SeqCst) {
-            return text(401, "invalid token");
-        }
-        match (request.method(), request.uri().path()) {
-            (&Method::GET, "/me") => text(200, "you"),
-            (&Method::PUT, "/cards") => match serde_json::from_slice::<Card>(request.body()) {
-                Ok(card) if card.text.encode_utf16().count() > 2_000 => text(422, "the text is too long"),
-                Ok(card) if card.text == REJECTED => text(422, "the text is not allowed"),
-                Ok(card) => {
-                    self.cards().insert(card.key.clone(), card);
-                    json(200, &serde_json::json!({ "ok": true }))
-                }
-                Err(error) => text(400, error.to_string()),
-            },
-            _ => text(404, "page not found"),
-        }
-    }
-}
-
-/// Returns `board.toml` with the address of the mock.
-pub(crate) fn configuration(url: &str) -> String {
-    include_str!("../../board.toml")
-        .replace("https://board.example/api", url)
-        .replace("{ env = \"BOARD_TOKEN\" }", &format!("\"{TOKEN}\""))
-}
-
-/// The sink as built from its configuration. Its `Debug` output is the plan, which must not show the token.
-pub(crate) struct BoardSink {
-    sink: Arc<dyn Sink>,
-    plan: String,
-}
-
-impl BoardSink {
-    pub(crate) fn new(url: &str) -> Self {
-        let config = Config::parse("board.toml", configuration(url)).expect("valid TOML");
-        let plan = config.build(&registry()).expect("a valid configuration");
-        let sink = Arc::clone(plan.integrations()[0].integration().sink());
-        Self { sink, plan: format!("{plan:?}") }
-    }
-}
-
-impl fmt::Debug for BoardSink {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.plan)
-    }
-}
-
-#[async_trait]
-impl Sink for BoardSink {
-    fn profile(&self) -> &Profile {
-        self.sink.profile()
+        let is_open = self.lock().alerts.get(&issue.episode.to_string()).map(|alert| alert.is_open);
+        Some(Shown { open: is_open == Some(true), copies: usize::from(is_open.is_some()) })
     }
 
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        self.sink.deliver(batch).await
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.sink.probe().await
+    fn paged(&self, issue: &IssueEvent) -> Option<Paged> {
+        let pages = self.lock().alerts.get(&issue.episode.to_string()).map_or(0, |alert| alert.pages.len());
+        Some(Paged { pages, keeps_paging: false })
     }
 }

@@ -1,0 +1,84 @@
+//! Polls the service for acknowledgements.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use tidegate_http::{Call, Method};
+use tidegate_sink::base::Secret;
+use tidegate_sink::event::{EpisodeId, Name};
+use tidegate_sink::{
+    Listener, Profile, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind, async_trait,
+};
+
+use crate::client::Client;
+
+const INTERVAL: Duration = Duration::from_secs(2);
+
+pub(crate) struct Poller {
+    client: Arc<Client>,
+    destination: Name,
+    connection: String,
+}
+
+/// An acknowledgement in the service.
+#[derive(Deserialize)]
+struct Given {
+    id: u64,
+    alert: EpisodeId,
+    user: String,
+    note: String,
+}
+
+impl Poller {
+    pub(crate) fn new(client: Arc<Client>, profile: &Profile) -> Self {
+        let destination = profile.destination().clone();
+        // Each token has its own list, and the router runs one listener for each name.
+        let connection = format!("{destination} {:08x}", profile.address_hash().unwrap_or_default());
+        Self { client, destination, connection }
+    }
+
+    async fn run(&self, responder: &dyn Responder) -> Result<Infallible, SinkError> {
+        loop {
+            let acknowledgements = self.list().await?;
+            responder.connected();
+            for Given { id, alert, user, note } in acknowledgements {
+                let response = Response::new(self.destination.clone(), alert, ResponseAction::Acknowledge, user);
+                // A response that was not saved stays in the list for the next poll.
+                if let Reply::Saved(_) | Reply::Refused(_) = responder.respond(response.with_note(note)).await {
+                    self.confirm(id).await?;
+                }
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    async fn list(&self) -> Result<Vec<Given>, SinkError> {
+        let body = self.client.request(Call::get(&self.client.url, "/acknowledgements")).await?;
+        // The parser's error can quote the body, which may repeat the token.
+        let invalid = |_| SinkError::new(SinkErrorKind::Unavailable, "the pager's list of acknowledgements is invalid");
+        serde_json::from_slice(&body).map_err(invalid)
+    }
+
+    async fn confirm(&self, id: u64) -> Result<(), SinkError> {
+        let call = Call::new(Method::DELETE, &self.client.url, &format!("/acknowledgements/{id}"));
+        self.client.request(call).await.map(drop)
+    }
+}
+
+#[async_trait]
+impl Listener for Poller {
+    fn connection(&self) -> &str {
+        &self.connection
+    }
+
+    fn tokens(&self) -> Vec<&Secret> {
+        vec![&self.client.token]
+    }
+
+    async fn listen(&self, responder: &dyn Responder) -> SinkError {
+        let Err(error) = self.run(responder).await;
+        error
+    }
+}
