@@ -10,6 +10,8 @@ pub const MACHINE_LABEL: &str = "machine";
 
 impl IssueEvent {
     /// Returns the resource for the line `Where` of a message. The parts that only distinguish built-in issues are left out.
+    ///
+    /// It can be [empty](Resource::is_empty), for example for a digest. Omit the line then.
     pub fn location(&self) -> Resource {
         let key = &self.key;
         match Kind::of(key).map(|kind| kind.part) {

@@ -59,7 +59,7 @@ pub trait Responder: Send + Sync {
 
     /// Applies a response, and returns once it is saved. The router then updates the alert in all destinations.
     ///
-    /// A repeated response changes nothing.
+    /// A repeated response changes nothing while its effect lasts. After the end of an acknowledgement, it gives a new one.
     async fn respond(&self, response: Response) -> Reply;
 
     /// Returns the open alerts of all destinations on this connection, for a listener that polls.

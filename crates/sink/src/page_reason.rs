@@ -48,10 +48,11 @@ impl Delivery {
     /// | `None`, for a closed issue | resolves the alert |
     ///
     /// An acknowledged issue has no reason, and neither has one that [waits to close](IssueEvent::waits_to_close). If
-    /// the service keeps paging until somebody acknowledges, an unacknowledged alert needs only an update for
-    /// [`NewMember`](PageReason::NewMember) and [`Reminder`](PageReason::Reminder).
+    /// the service keeps paging until somebody acknowledges, an update is enough for a reminder or a member of a group, as
+    /// long as the sink knows that nobody has acknowledged the alert in the service.
     ///
-    /// A retry has a reason until the sink accepts it. To page only once, let the service deduplicate by [`id`](Self::id).
+    /// A retry has a reason until the sink accepts it, so a sink must page even with [`maybe_applied`](Self::maybe_applied). To
+    /// page only once, let the service deduplicate by [`id`](Self::id), or store that in the alert and search for it.
     ///
     /// ```
     /// # use std::sync::Arc;

@@ -21,6 +21,7 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 ///   its result before you create something. If you find it, update it: the event may be newer than that attempt.
 ///
 /// If someone has deleted the object in the receipt, continue as without one: search if `maybe_applied` is set, then create it.
+/// A [pager](#pagers) creates it again only if it has a reason to page.
 ///
 /// If the service recognises a repeated request by an ID, ignore both and declare [`Profile::with_deduplication`].
 ///
@@ -71,7 +72,7 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 /// |---|---|
 /// | title | `summary`; [`key.shorten_title`](tidegate_event::IssueKey::shorten_title) shortens the node names in it |
 /// | body | `cause` and `remedy`, which can have several lines |
-/// | place and start | [`location`](tidegate_event::IssueEvent::location), [`since_for_message`](tidegate_event::IssueEvent::since_for_message) |
+/// | place and start | [`location`](tidegate_event::IssueEvent::location) unless it is empty, [`since_for_message`](tidegate_event::IssueEvent::since_for_message) |
 /// | links | [`links`](tidegate_event::IssueEvent::links), [`guide_command`](tidegate_event::IssueEvent::guide_command) |
 /// | labels | [`labels_within`](tidegate_event::IssueEvent::labels_within) |
 /// | who responds | [`acknowledgement`](tidegate_event::IssueEvent::acknowledgement), [`escalation`](tidegate_event::IssueEvent::escalation) |

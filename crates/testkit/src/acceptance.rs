@@ -6,7 +6,7 @@
 //! | part | checks |
 //! |---|---|
 //! | conformance | the rules of [`conformance`](crate::conformance) |
-//! | groups | the real router sends a group; it is one alert, and closes with its last member |
+//! | groups | the real router sends a group and a digest; each is one alert, and closes with its last member |
 //! | pagers | each [reason to page](tidegate_sink::PageReason) pages, and edits and recoveries do not; needs [`Mock::paged`] |
 //! | listener | it connects, passes on a response, reports a lost connection and prints no secret; needs [`SinkTests::with_response`] |
 //! | network faults | the kind of error for a closed port and each HTTP fault; whole issues despite random faults |

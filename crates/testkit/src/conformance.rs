@@ -67,7 +67,7 @@ pub async fn check<S: Sink + 'static>(make: impl AsyncFn() -> S) {
 pub struct Shown {
     /// Whether it is shown as open. With several copies: whether any of them is.
     pub open: bool,
-    /// The number of its messages or alerts.
+    /// The number of its messages or alerts. Do not count one that the sink has closed and replaced, in order to page again.
     pub copies: usize,
 }
 

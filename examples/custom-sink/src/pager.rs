@@ -63,7 +63,7 @@ fn describe(issue: &IssueEvent) -> Value {
         "title": text::line(&issue.key.shorten_title(&issue.summary, TITLE), TITLE),
         "cause": text::cut(&issue.cause, TEXT),
         "remedy": text::cut(&issue.remedy, TEXT),
-        "location": issue.location().to_string(),
+        "location": Some(issue.location()).filter(|place| !place.is_empty()).map(|place| place.to_string()),
         "labels": issue.labels_within(LABELS, |_| false),
         "guide": issue.guide_url().or_else(|| issue.guide_command()),
         "escalation": next_step.map(|(at, integration)| format!("to {integration} at {}", figure::time(*at))),

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use tidegate_detect::IssueDetails;
 use tidegate_event::internal::set_within_limit;
 use tidegate_event::{Acknowledgement, IssueEvent, IssueKey, Severity};
-use tidegate_router::{Handle, Route};
+use tidegate_router::Handle;
 use tidegate_sink::Sink;
 
+use super::machine::Setup;
 use super::remote::Remote;
 use super::{Endpoint, Mock, Paged, Rig};
 use crate::conformance::{Breach, broken};
@@ -22,6 +24,8 @@ pub(super) const REPEAT: Duration = Duration::from_hours(1);
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Step {
     Raise(u32, Severity),
+    /// This many warnings open at once.
+    Storm(u32),
     /// The text of a warning changes.
     Edit(u32),
     /// A warning is back within its limit, and waits to close.
@@ -52,8 +56,8 @@ pub(super) struct Incident<M, E> {
 }
 
 impl<M: Mock, E: Endpoint> Incident<M, E> {
-    pub(super) fn new(Rig { sink, mock, server }: Rig<impl Sink + 'static, M, E>, route: Option<Route>) -> Self {
-        Self { router: Remote::start_with(sink, route), mock, server, last: None }
+    pub(super) fn new(Rig { sink, mock, server }: Rig<impl Sink + 'static, M, E>, setup: Setup) -> Self {
+        Self { router: Remote::start_with(sink, setup), mock, server, last: None }
     }
 
     pub(super) fn last(&self) -> Result<&IssueEvent, Breach> {
@@ -110,6 +114,10 @@ impl Step {
         let last = || last.expect("an earlier step has opened the alert");
         let result = match self {
             Self::Raise(number, severity) => router.raise(key(number), details(severity, 85)).await,
+            Self::Storm(count) => {
+                let raise = |number| router.raise(key(number), details(Severity::Warning, 85));
+                try_join_all((1..=count).map(raise)).await.map(drop)
+            }
             Self::Edit(number) => router.raise(key(number), details(Severity::Warning, 87)).await,
             Self::Recover(number) => {
                 let mut key = key(number);

@@ -12,7 +12,7 @@ use async_trait::async_trait;
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, Sample, Signal};
-use tidegate_router::{Handle, Integration, Route, Router, Subscription};
+use tidegate_router::{Handle, Integration, Policy, Route, Router, Subscription};
 use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_store::{MemoryLog, MemoryState};
 use tokio::runtime::{self, Runtime};
@@ -28,13 +28,20 @@ pub(super) const CRITICAL: f64 = 0.97;
 
 type Outcomes = Result<Vec<Outcome>, SinkError>;
 
+/// The settings of the tested integration.
+#[derive(Clone, Default)]
+pub(super) struct Setup {
+    pub(super) route: Option<Route>,
+    pub(super) policy: Policy,
+}
+
 /// Everything that outlives a process.
 #[derive(Clone, Default)]
 pub(super) struct Machine {
     log: Arc<MemoryLog>,
     state: Arc<MemoryState>,
     pub(super) processes: Shared<u32>,
-    route: Option<Route>,
+    setup: Setup,
     /// The log lines and samples that the first router has confirmed.
     pub(super) published: Shared<Vec<Event>>,
     /// The last event of each episode that reached the sink.
@@ -44,8 +51,8 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub(super) fn with_route(route: Option<Route>) -> Self {
-        Self { route, ..Self::default() }
+    pub(super) fn with_setup(setup: Setup) -> Self {
+        Self { setup, ..Self::default() }
     }
 
     /// Runs a router until it crashes or `script` ends.
@@ -86,11 +93,11 @@ impl Machine {
         let detector = Threshold::builder(METRIC, Measure::value(METRIC, "1"), Rule::at_once(0.8)).with_critical(0.95);
         let profile = bridge.profile().clone();
         let subscription =
-            self.route.iter().cloned().fold(Subscription::new(profile.kinds()), Subscription::with_route);
+            self.setup.route.iter().cloned().fold(Subscription::new(profile.kinds()), Subscription::with_route);
         let router = Router::builder()
             .with_detector(detector.build().expect("valid limits"))
             .with_storage(log, state)
-            .with_integration(Integration::new("tested", bridge, subscription))
+            .with_integration(Integration::new("tested", bridge, subscription).with_policy(self.setup.policy.clone()))
             .with_steady_issues(false)
             .with_clock(clock)
             .with_random(random)

@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, Event, EventKind, IssueEvent, Severity};
-use tidegate_router::{Handle, IntegrationStatus, Route};
+use tidegate_router::{Handle, IntegrationStatus};
 use tidegate_sink::Sink;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::machine::{Machine, Process, paused_runtime};
+use super::machine::{Machine, Process, Setup, paused_runtime};
 use super::{pass_time, rule};
 use crate::{Crash, sample};
 
@@ -30,11 +30,11 @@ pub(super) struct Remote(mpsc::Sender<Step>);
 
 impl Remote {
     pub(super) fn start(sink: impl Sink + 'static) -> Self {
-        Self::start_with(sink, None)
+        Self::start_with(sink, Setup::default())
     }
 
-    pub(super) fn start_with(sink: impl Sink + 'static, route: Option<Route>) -> Self {
-        let machine = Machine::with_route(route);
+    pub(super) fn start_with(sink: impl Sink + 'static, setup: Setup) -> Self {
+        let machine = Machine::with_setup(setup);
         let bridge = machine.bridge(sink, Crash::never());
         let (sender, steps) = mpsc::channel::<Step>();
         tokio::task::spawn_blocking(move || {
@@ -87,7 +87,8 @@ impl Remote {
         .await
     }
 
-    /// Makes a change, waits for `time` and for all deliveries, and returns the last event that the sink has received.
+    /// Makes a change, waits for `time` and for all deliveries, and returns the last event of the digest, or else of the
+    /// latest episode.
     pub(super) async fn change(
         &self,
         time: Duration,
@@ -97,7 +98,7 @@ impl Remote {
             change(&process.handle).await;
             pass_time(time + process.profile.update_interval(), JUMP).await;
             process.wait_until(|status| status.issues_waiting == 0).await;
-            process.machine.issues.lock().values().next_back().cloned()
+            process.machine.issues.lock().values().max_by_key(|issue| issue.key.is_digest()).cloned()
         })
         .await
     }

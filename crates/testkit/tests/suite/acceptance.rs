@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use http::{Request, Response};
+use http::{Method, Request, Response};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent};
 use tidegate_http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, judge};
@@ -60,6 +60,8 @@ impl Mock for Desk {
 enum Lookup {
     ReceiptOrSearch,
     Search,
+    /// Also before its first attempt.
+    SearchFirst,
     /// Ignores `maybe_applied`.
     Receipt,
 }
@@ -78,7 +80,9 @@ impl Dialect for Tickets {
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
         let Event::Issue(issue) = &*delivery.event else { panic!("the profile has issues only") };
         let mut id: Option<usize> = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok());
-        let must_search = id.is_none() && delivery.maybe_applied && self.lookup != Lookup::Receipt;
+        let must_search = id.is_none()
+            && (delivery.maybe_applied || self.lookup == Lookup::SearchFirst)
+            && self.lookup != Lookup::Receipt;
         if let Some(response) = responses.last() {
             if let Some(error) = judge("the desk", response, &[], now) {
                 return Ok(Step::Done(error));
@@ -96,7 +100,8 @@ impl Dialect for Tickets {
             None => "/create".to_owned(),
         };
         let ticket = Ticket { episode: issue.episode, is_open: !issue.is_closed() };
-        Ok(Step::send(Call::post(&self.url, &path).with_json(&ticket).build()?))
+        let method = if path == "/search" { Method::GET } else { Method::POST };
+        Ok(Step::send(Call::new(method, &self.url, &path).with_json(&ticket).build()?))
     }
 
     fn probe(&self, _: &[Response<Bytes>], _: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
@@ -119,6 +124,11 @@ async fn a_sink_that_searches_if_in_doubt_passes() {
 #[tokio::test]
 async fn a_sink_that_searches_and_has_no_receipts_passes() {
     tests(Lookup::Search).with_lookup().run().await;
+}
+
+#[tokio::test]
+async fn a_sink_whose_first_request_is_a_search_passes() {
+    tests(Lookup::SearchFirst).with_lookup().run().await;
 }
 
 #[tokio::test]

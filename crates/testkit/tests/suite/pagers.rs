@@ -92,6 +92,7 @@ impl Mock for Service {
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Flaw {
     DropsGroups,
+    DropsDigests,
     /// It accepts an event with a notice without a request.
     DropsNotices,
     OnlyEditsFor(PageReason),
@@ -127,6 +128,7 @@ impl Pager {
     async fn send(&self, delivery: &Delivery) -> Outcome {
         let Event::Issue(issue) = &*delivery.event else { panic!("the profile has issues only") };
         if (self.has(Flaw::DropsGroups) && issue.key.group().is_some())
+            || (self.has(Flaw::DropsDigests) && issue.key.is_digest())
             || (self.has(Flaw::DropsNotices) && issue.notice().is_some())
         {
             return Outcome::Accepted(None);
@@ -257,6 +259,7 @@ async fn each_ignored_reason_breaks_its_rule() {
 async fn other_missed_and_needless_pages_break_their_rules() {
     assert_breaks(&[
         (Flaw::DropsGroups, &["a_group_opens_and_closes"]),
+        (Flaw::DropsDigests, &["a_digest_opens_and_closes"]),
         (Flaw::IgnoresReminders, &["the_end_of_an_acknowledgement_pages", "a_reminder_pages"]),
         (Flaw::PagesForEdits, &["an_edit_pages_nobody"]),
         (Flaw::PagesForRecoveries, &["a_recovery_pages_nobody"]),

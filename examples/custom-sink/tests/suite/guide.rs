@@ -3,13 +3,14 @@
 const GUIDE: &str = include_str!("../../../../docs/extend.md");
 
 /// The files that the guide quotes.
-const FILES: [&str; 18] = [
+const FILES: [&str; 19] = [
     include_str!("../../pager.toml"),
     include_str!("../../src/lib.rs"),
     include_str!("../../src/listener.rs"),
     include_str!("../../src/pager.rs"),
     include_str!("conformance.rs"),
     include_str!("mock.rs"),
+    include_str!("router.rs"),
     include_str!("../../../custom-agent/src/main.rs"),
     include_str!("../../../custom-detector/src/lib.rs"),
     include_str!("../../../custom-detector/src/main.rs"),
