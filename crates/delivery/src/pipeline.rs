@@ -32,6 +32,7 @@ mod group_text;
 mod groups;
 mod hold;
 mod incidents;
+mod lead;
 mod listings;
 mod members;
 mod party;

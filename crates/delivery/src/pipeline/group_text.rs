@@ -1,11 +1,10 @@
 //! The message about a group.
 
-use std::cmp::Reverse;
-
-use tidegate_event::internal::{is_own_or_raised, is_permanent, stated, with_source_labels};
+use tidegate_event::internal::{is_own_or_raised, stated, with_source_labels};
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 use tidegate_sink::{Keeps, Profile};
 
+use super::lead::Leads;
 use super::members::Members;
 
 /// The longest parts of the cause, in characters. Together, they fit into a Slack message.
@@ -116,18 +115,16 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
     let parts = [fixed_labels(key), of_sources, of_all];
     let labels: Labels =
         parts.iter().flat_map(Labels::iter).map(|(name, value)| (name.clone(), value.clone())).collect();
-    let lead = lead(members);
+    let leads = Leads::of(members, Capacity::USUAL.firing);
     let (summary, cause, remedy) = match members.firing().next() {
         Some(only) if members.firing_count() == 1 && ended.is_empty() => {
             (only.summary.clone(), cause_of_one(key, only), only.remedy.clone())
         }
-        _ => (
-            summary(key, members, lead.map(|(_, lead)| lead), ended),
-            cause(members, ended, &labels, &annotations),
-            lead.map(|(_, lead)| lead.remedy.clone()).unwrap_or_default(),
-        ),
+        _ => {
+            (summary(key, members, leads.title(), ended), cause(members, ended, &labels, &annotations), leads.remedy())
+        }
     };
-    let lead = lead.map(|(index, _)| index).filter(|index| *index < firing.len());
+    let lead = leads.index().filter(|index| *index < firing.len());
     let alerts = firing.into_iter().chain(ended.iter().cloned()).collect();
     let mut content = GroupContent::new(labels, members.firing_count(), alerts);
     content.lead = lead;
@@ -160,16 +157,6 @@ fn listed(members: &Members, capacity: Capacity) -> Vec<GroupedAlert> {
     members.firing().take(capacity.firing).take_while(has_room).map(GroupedAlert::from).collect()
 }
 
-/// Returns the member whose remedy the group shows, with its index: the most severe issue of tidegate that has not recovered.
-///
-/// Among equals, the latest loss of data comes first, because the usual reaction to the others could make it final.
-fn lead(members: &Members) -> Option<(usize, &IssueEvent)> {
-    let listed = members.firing().take(Capacity::USUAL.firing).enumerate();
-    let candidates = listed.filter(|(_, member)| is_own_or_raised(&member.key) && !member.is_recovered());
-    candidates
-        .min_by_key(|(_, member)| Reverse((member.severity, is_permanent(&member.key).then_some(member.opened_at))))
-}
-
 fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
     let location = Some(member.key.resource()).filter(|resource| *resource != group.resource());
     let location = location.map(|resource| format!(": {resource}")).unwrap_or_default();
@@ -177,9 +164,7 @@ fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
 }
 
 fn summary(key: &IssueKey, members: &Members, lead: Option<&IssueEvent>, ended: &[GroupedAlert]) -> String {
-    // A more severe alert of another program must not hide behind its title.
-    let worst = members.firing().take(Capacity::USUAL.firing).find(|member| !member.is_recovered());
-    if let Some(lead) = lead.filter(|lead| worst.is_some_and(|worst| worst.severity == lead.severity)) {
+    if let Some(lead) = lead {
         return match members.firing_count() - 1 {
             0 => lead.summary.clone(),
             others => format!("{} (and {others} more)", text::line(&lead.summary, LINE)),

@@ -62,5 +62,9 @@ async fn title_hides_no_more_severe_alert_of_another_program() {
     let router = start(&world, &chat).await;
     submit(&router, &[&lasting(&world, "b")]).await;
     raise(&router, "core-load", Severity::Info, false).await;
-    assert_lead(&chat, "core-load", "2 alerts firing");
+    let group = last(&chat);
+    assert_eq!(
+        (&*group.summary, &*group.remedy),
+        ("2 alerts firing", "For \"Title of core-load\":\nRepair core-load.")
+    );
 }
