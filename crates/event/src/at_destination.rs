@@ -11,8 +11,8 @@ pub enum AtDestination {
         severity: Severity,
         /// Whether it may be acknowledged.
         is_acknowledged: bool,
-        /// Whether a failed request may have closed it without opening the next one.
-        may_be_closed: bool,
+        /// Whether the present recipients may lack it: after a change of the key, a replay or a failed replacement.
+        may_be_missing: bool,
     },
 }
 

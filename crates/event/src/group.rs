@@ -52,7 +52,7 @@ pub struct GroupedAlert {
 
 /// The reason why an event of an open alert must notify people although its severity is no higher.
 ///
-/// A pager needs `Delivery::page_reason` instead, which tells the end of an acknowledgement from a reminder.
+/// A pager needs `Delivery::page_reason` instead, which distinguishes the end of an acknowledgement from a reminder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Notice {

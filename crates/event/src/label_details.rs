@@ -17,8 +17,8 @@ impl IssueKey {
 impl IssueEvent {
     /// Returns the names and values of the [source labels](IssueKey::source_labels) for the details of an alert.
     ///
-    /// Together they have at most `room` UTF-16 units, and each at most 255. The longest labels are omitted first, and so are
-    /// those for which `is_taken` is true. The labels of a [plain](IssueEvent::is_plain) issue are short and ASCII.
+    /// Together they have at most `room` UTF-16 units, and each at most 255. The longest labels are omitted first, and those
+    /// for which `is_taken` is true always. The labels of a [plain](IssueEvent::is_plain) issue are short and ASCII.
     pub fn labels_within(&self, room: usize, is_taken: impl Fn(&str) -> bool) -> Vec<(String, String)> {
         let shorten = |name: &Name| if self.is_plain() { word(name).to_string() } else { text::line(name, TEXT) };
         let mut details: Vec<(String, String)> = source_labels(full(self))

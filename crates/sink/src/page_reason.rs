@@ -11,6 +11,9 @@ use crate::Delivery;
 #[non_exhaustive]
 pub enum PageReason {
     /// Nobody is known to have been paged for this episode.
+    ///
+    /// It also follows a replay, or a change of the [secret address](crate::Profile::with_secret_address). If the service then
+    /// has the alert already, an update is enough.
     NewAlert,
     /// The alert has become more severe.
     HigherSeverity,
@@ -82,7 +85,7 @@ impl Delivery {
             (Alert { is_acknowledged: true, .. }, _) | (_, Some(Notice::AcknowledgementEnded)) => {
                 Some(PageReason::AcknowledgementEnded)
             }
-            (Alert { may_be_closed: true, .. }, _) => Some(PageReason::NewAlert),
+            (Alert { may_be_missing: true, .. }, _) => Some(PageReason::NewAlert),
             (_, Some(_)) => Some(PageReason::Reminder),
             (_, None) => None,
         }
@@ -92,7 +95,7 @@ impl Delivery {
     pub fn with_previous(mut self, previous: &IssueEvent) -> Self {
         if let Event::Issue(issue) = Arc::make_mut(&mut self.event) {
             let is_acknowledged = previous.acknowledgement().is_some();
-            AtDestination::Alert { severity: previous.severity, is_acknowledged, may_be_closed: false }.attach(issue);
+            AtDestination::Alert { severity: previous.severity, is_acknowledged, may_be_missing: false }.attach(issue);
         }
         self
     }
@@ -103,6 +106,6 @@ impl Delivery {
             return AtDestination::Nothing;
         }
         let severity = self.prior_severity().unwrap_or(issue.severity);
-        AtDestination::Alert { severity, is_acknowledged: false, may_be_closed: false }
+        AtDestination::Alert { severity, is_acknowledged: false, may_be_missing: false }
     }
 }

@@ -25,7 +25,7 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 ///
 /// If the service recognises a repeated request by an ID, ignore both and declare [`Profile::with_deduplication`].
 ///
-/// Many services notify nobody when an existing alert changes. [`Delivery::page_reason`] returns whether they must, and why.
+/// Many services notify nobody when an existing alert changes. [`Delivery::page_reason`] returns whether a delivery must page, and why.
 ///
 /// # Outcomes
 /// | [`Outcome`] | meaning | the router |

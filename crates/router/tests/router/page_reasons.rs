@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use tidegate_base::Secret;
 use tidegate_detect::IssueDetails;
 use tidegate_event::internal::set_within_limit;
 use tidegate_event::{IssueKey, Notice, Severity};
 use tidegate_router::RouteSettings;
 use tidegate_sink::PageReason::{AcknowledgementEnded, HigherSeverity, NewAlert, Reminder};
-use tidegate_sink::{Keeps, PageReason, Profile, SinkErrorKind};
+use tidegate_sink::{Keeps, PageReason, Profile, Sink as _, SinkErrorKind};
 
 use crate::acknowledgements::{acknowledge, with_settings};
 use crate::alerts::last;
@@ -82,5 +83,30 @@ async fn a_page_that_a_recovery_has_withheld_follows_the_relapse() {
         raise(&router, Severity::Critical, false).await;
         skip(120).await;
         assert_eq!(pages(&pager)[earlier.len()..], [if is_rise { HigherSeverity } else { NewAlert }]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_key_gets_a_page_for_each_open_alert() {
+    let with_key = |key: &str| MockSink::with(pager().profile().clone().with_secret_address(&Secret::literal(key)));
+    for settings in [RouteSettings::new(), RouteSettings::new().with_group_by(["cluster"]).with_own_issues(true)] {
+        let (world, former, present) = (World::new(), with_key("former"), with_key("present"));
+        let builder = |sink| world.router().with_integration(with_settings("pager", sink, settings.clone()));
+        let router = run(builder(&former)).await;
+        raise(&router, Severity::Warning, false).await;
+        present.always(Response::Fail(SinkErrorKind::Unreachable));
+        router.handle.replace(with_settings("pager", &present, settings.clone())).await.expect("it exists");
+        // A newer event replaces the one that waits.
+        let details = IssueDetails::new(Severity::Warning, "Still paused");
+        router.handle.raise(IssueKey::new("paused", resource("a")), details).await.expect("valid");
+        skip(600).await;
+        router.crash().await;
+
+        present.always(Response::Accept);
+        let router = run(builder(&present)).await;
+        skip(600).await;
+        raise(&router, Severity::Warning, false).await;
+        skip(600).await;
+        assert_eq!(pages(&present), [NewAlert]);
     }
 }

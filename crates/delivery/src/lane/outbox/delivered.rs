@@ -61,6 +61,9 @@ pub(crate) struct Delivered {
     /// A failed request may have closed the alert of a pager without opening the next one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_be_closed: bool,
+    /// The destination may lack the alert, so it is sent again: after a change of its key, or on request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_be_missing: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) receipt: Option<Receipt>,
     /// The number of attempts, for the history.
@@ -142,7 +145,7 @@ impl Delivered {
     pub(super) fn at_destination(&self) -> AtDestination {
         let Some((severity, _)) = self.accepted else { return AtDestination::Nothing };
         let is_acknowledged = self.acknowledgement.is_some() || self.may_be_acknowledged;
-        AtDestination::Alert { severity, is_acknowledged, may_be_closed: self.may_be_closed }
+        AtDestination::Alert { severity, is_acknowledged, may_be_missing: self.may_be_closed || self.may_be_missing }
     }
 
     /// Returns the number of attempts, including those before a move.

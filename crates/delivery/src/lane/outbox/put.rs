@@ -142,6 +142,8 @@ impl Outbox {
         let delivered = &mut self.entries[id].episode_or_new(stamp.episode).delivered;
         delivered.is_seen |= !is_delayed;
         delivered.is_in_doubt = true;
+        // Only a replay has a salt.
+        delivered.may_be_missing |= salt != 0;
         delivered.in_digest = false;
         self.put_directly(event, salt, now);
     }

@@ -171,7 +171,7 @@ fn for_purpose(issue: &IssueEvent, purpose: Purpose, mute: Option<&str>, deliver
         if let Some(note) = mute {
             shown.cause = format!("{note}\n{}", issue.cause);
         }
-        AtDestination::Alert { severity: shown.severity, is_acknowledged: false, may_be_closed: false }
+        AtDestination::Alert { severity: shown.severity, is_acknowledged: false, may_be_missing: false }
             .attach(&mut shown);
         return Some(shown);
     }

@@ -27,6 +27,8 @@ impl Delivered {
         self.circumstances = issue.map(|issue| issue.facts.circumstances().clone()).unwrap_or_default();
         self.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         self.mute = None;
+        // A pager creates no alert for a recovery.
+        self.may_be_missing &= issue.is_some_and(IssueEvent::waits_to_close);
         self.receipt = receipt.or(self.receipt.take());
 
         self.is_seen = true;
