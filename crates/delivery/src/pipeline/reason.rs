@@ -72,7 +72,7 @@ impl HoldReason {
             }
             Self::Recovered => "it has recovered, and is sent only if the problem returns".to_owned(),
             Self::OwnOutage => {
-                "it is about this integration, and is sent only if it outlasts the outage of its service".to_owned()
+                "this integration's deliveries have failed too; it is sent if the connection still fails 2 min after they recover".to_owned()
             }
             Self::Deselected(rule) => format!("it gets no pages or reminders, because {rule}"),
         }

@@ -155,7 +155,7 @@ impl SavedGroups {
             releases: Releases::new(lane.destination()),
             escalations: Escalations::default(),
             failure: (false, false),
-            outage: Outage::None,
+            outage: Outage::Unknown,
             ended: Vec::new(),
             holds: HashMap::default(),
             // After an edit, the issues that the lane lacks are new to it.

@@ -357,6 +357,32 @@ async fn an_integration_gets_the_alert_about_a_listener_that_fails_beyond_the_ou
 }
 
 #[tokio::test(start_paused = true)]
+async fn single_failures_hold_the_alert_about_a_listener_only_once() {
+    let world = World::new();
+    let (router, ops, _) = with_failing_listener(&world).await;
+    for number in 0..4 {
+        wait(70).await;
+        ops.sink.next([mock_sink::Response::Fail(SinkErrorKind::Unavailable)]);
+        router.publish(world.notification(&number.to_string(), 0)).await;
+    }
+    assert!(ops.sink.accepted().contains(&"listener-unavailable ops open".to_owned()), "{:?}", ops.sink.accepted());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_at_the_end_of_an_outage_sends_no_alert_about_it() {
+    let world = World::new();
+    let (router, ops, _) = with_failing_listener(&world).await;
+    ops.sink.always(mock_sink::Response::Fail(SinkErrorKind::Unreachable));
+    wait(200).await;
+    router.crash().await;
+    ops.sink.always(mock_sink::Response::Accept);
+    ops.service.set_mode(Mode::Works);
+    let _router = run(world.router().with_integration(integration("ops", &ops))).await;
+    wait(200).await;
+    assert!(!ops.sink.accepted().contains(&"listener-unavailable ops open".to_owned()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_response_carries_its_note() {
     let (world, service) = (World::new(), Service::new(Mode::Works));
     let ops = Channel::new("ops", &service, "anna");

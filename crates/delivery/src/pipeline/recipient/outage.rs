@@ -14,9 +14,10 @@ use crate::{LISTENER_UNAVAILABLE, later};
 const RECONNECTION: Duration = Duration::from_mins(2);
 
 /// The outage of an integration.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::pipeline) enum Outage {
-    #[default]
+    /// The pipeline has not run yet.
+    Unknown,
     None,
     Ongoing,
     /// It has ended, and the listener has until this time.
@@ -26,11 +27,16 @@ pub(in crate::pipeline) enum Outage {
 impl Outage {
     fn next(self, is_down: bool, now: DateTime<Utc>) -> Self {
         match self {
+            // Single failures in that time must not hold the alert for ever.
+            Self::Ended(end) if now < end => self,
             _ if is_down => Self::Ongoing,
             Self::Ongoing => Self::Ended(later(now, RECONNECTION)),
-            Self::Ended(end) if now < end => self,
-            Self::Ended(_) | Self::None => Self::None,
+            Self::Ended(_) | Self::Unknown | Self::None => Self::None,
         }
+    }
+
+    fn holds(self) -> bool {
+        matches!(self, Self::Ongoing | Self::Ended(_))
     }
 
     pub(super) fn wake(self) -> Option<DateTime<Utc>> {
@@ -39,16 +45,19 @@ impl Outage {
 }
 
 impl Recipient<'_> {
-    /// Updates the outage. Returns the issue of its listener if the hold of that begins or ends.
+    /// Updates the outage. Returns the issue of its listener when the hold begins or ends.
     pub(super) fn follow_outage(&mut self, now: DateTime<Utc>) -> Option<IssueKey> {
         let before = self.state.outage;
-        self.state.outage = before.next(self.is_down, now);
-        ((before == Outage::None) != (self.state.outage == Outage::None)).then(|| self.listener_issue())
+        // An alert that waits at the start may be from an outage that has ended since.
+        let is_restored =
+            before == Outage::Unknown && self.lane.outbox.episodes(&self.listener_issue()).next().is_some();
+        self.state.outage = if is_restored { Outage::Ongoing } else { before }.next(self.is_down, now);
+        (before.holds() != self.state.outage.holds()).then(|| self.listener_issue())
     }
 
     /// Returns whether the outage holds an issue. An alert that the destination has accepted still gets its updates.
     pub(super) fn is_held_by_outage(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> bool {
-        self.state.outage != Outage::None && issue.key == self.listener_issue() && !self.has_accepted(issue, path, now)
+        self.state.outage.holds() && issue.key == self.listener_issue() && !self.has_accepted(issue, path, now)
     }
 
     fn listener_issue(&self) -> IssueKey {
