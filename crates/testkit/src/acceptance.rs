@@ -200,7 +200,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     }
 
     /// Sets the function that acknowledges an issue's episode in the service, as a user would. It enables the rules for the
-    /// listener, which must then use the URL of the mock.
+    /// listener, which must then use the URL of the mock. The rules for pagers also call it, while no listener runs.
     pub fn with_response(mut self, acknowledge: impl Fn(&M, &IssueEvent) + 'static) -> Self {
         self.response = Some(Rc::new(acknowledge));
         self

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -20,6 +21,8 @@ pub(crate) struct Poller {
     client: Arc<Client>,
     destination: Name,
     connection: String,
+    /// The ID of the last acknowledgement that the router has saved. IDs count from 1.
+    saved: AtomicU64,
 }
 
 /// An acknowledgement in the service.
@@ -36,7 +39,7 @@ impl Poller {
         let destination = profile.destination().clone();
         // Each token has its own list, and the router runs one listener for each name.
         let connection = format!("{destination} {:08x}", profile.address_hash().unwrap_or_default());
-        Self { client, destination, connection }
+        Self { client, destination, connection, saved: AtomicU64::new(0) }
     }
 
     async fn run(&self, responder: &dyn Responder) -> Result<Infallible, SinkError> {
@@ -45,8 +48,10 @@ impl Poller {
             responder.connected();
             for Given { id, alert, user, note } in acknowledgements {
                 let response = Response::new(self.destination.clone(), alert, ResponseAction::Acknowledge, user);
-                // A response that was not saved stays in the list for the next poll.
-                if let Reply::Saved(_) | Reply::Refused(_) = responder.respond(response.with_note(note)).await {
+                // It stays in the list until it is saved and confirmed, but must reach the router only once.
+                let is_saved = self.saved.load(Relaxed) == id;
+                if is_saved || !matches!(responder.respond(response.with_note(note)).await, Reply::Failed(_)) {
+                    self.saved.store(id, Relaxed);
                     self.confirm(id).await?;
                 }
             }

@@ -11,7 +11,7 @@ use tidegate_sink::Sink;
 
 use super::machine::Setup;
 use super::remote::Remote;
-use super::{Endpoint, Mock, Paged, Rig};
+use super::{Endpoint, IssueAction, Mock, Paged, Rig};
 use crate::conformance::{Breach, broken};
 use crate::sample;
 
@@ -43,6 +43,8 @@ pub(super) enum Expect {
     Page,
     /// A further page, or an update of an alert that keeps paging.
     Attention,
+    /// Like `Attention`, but only the mock can show that it is missing: the alert may keep paging without a request.
+    Repetition,
     Silence,
 }
 
@@ -51,13 +53,19 @@ pub(super) struct Incident<M, E> {
     router: Remote,
     pub(super) mock: M,
     server: E,
+    /// Acknowledges the alert in the service.
+    response: Option<IssueAction<M>>,
     /// The last event that the sink has received.
     last: Option<IssueEvent>,
 }
 
 impl<M: Mock, E: Endpoint> Incident<M, E> {
-    pub(super) fn new(Rig { sink, mock, server }: Rig<impl Sink + 'static, M, E>, setup: Setup) -> Self {
-        Self { router: Remote::start_with(sink, setup), mock, server, last: None }
+    pub(super) fn new(
+        Rig { sink, mock, server }: Rig<impl Sink + 'static, M, E>,
+        setup: Setup,
+        response: Option<IssueAction<M>>,
+    ) -> Self {
+        Self { router: Remote::start_with(sink, setup), mock, server, response, last: None }
     }
 
     pub(super) fn last(&self) -> Result<&IssueEvent, Breach> {
@@ -67,6 +75,9 @@ impl<M: Mock, E: Endpoint> Incident<M, E> {
     /// Runs steps whose pages other rules check.
     pub(super) async fn prepare(&mut self, steps: impl IntoIterator<Item = Step>) -> Result<(), Breach> {
         for step in steps {
+            if let (Step::Acknowledge, Some(respond)) = (step, &self.response) {
+                respond(&self.mock, self.last()?);
+            }
             let (last, time) = (self.last.clone(), if matches!(step, Step::AwaitReminder) { REPEAT } else { STEP });
             self.last = self.router.change(time, async move |router| step.apply(router, last).await).await;
             if let Some(violation) = self.mock.violations().into_iter().next() {
@@ -83,10 +94,11 @@ impl<M: Mock, E: Endpoint> Incident<M, E> {
         let has_sent = self.server.requests() > requests;
         let has_paged = self.paged().map(|after| (after.pages > before.pages, after.keeps_paging));
         match (expect, has_paged) {
-            (Expect::Page | Expect::Attention, _) if !has_sent => {
+            (Expect::Repetition, None) => Ok(()),
+            (Expect::Page | Expect::Attention | Expect::Repetition, _) if !has_sent => {
                 broken(format!("{when}: the sink has sent no request"))
             }
-            (Expect::Page, Some((false, _))) | (Expect::Attention, Some((false, false))) => {
+            (Expect::Page, Some((false, _))) | (Expect::Attention | Expect::Repetition, Some((false, false))) => {
                 broken(format!("{when}: nobody was paged"))
             }
             (Expect::Silence, Some((true, _))) => broken(format!("{when}: people were paged")),

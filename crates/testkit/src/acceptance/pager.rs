@@ -10,7 +10,7 @@ use tidegate_event::Severity::{Critical, Warning};
 use tidegate_router::{Policy, Route, RouteSettings};
 use tidegate_sink::{Keeps, Sink};
 
-use super::incident::Expect::{Attention, Page, Silence};
+use super::incident::Expect::{Attention, Page, Repetition, Silence};
 use super::incident::Step::{Acknowledge, AwaitReminder, Clear, Edit, Raise, Recover, Storm, TakeBack};
 use super::incident::{Incident, REPEAT};
 use super::machine::Setup;
@@ -65,9 +65,13 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         }
     }
 
+    async fn empty(&self, setup: Setup) -> Incident<M, E> {
+        Incident::new(self.rig().await, setup, self.response.clone())
+    }
+
     /// Starts an incident with one open warning.
     async fn incident(&self, setup: Setup) -> Result<Incident<M, E>, Breach> {
-        let mut incident = Incident::new(self.rig().await, setup);
+        let mut incident = self.empty(setup).await;
         incident.prepare([Raise(1, Warning)]).await?;
         Ok(incident)
     }
@@ -82,7 +86,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     }
 
     async fn a_group_opens_and_closes(&self) -> Result<(), Breach> {
-        let mut group = Incident::new(self.rig().await, grouped());
+        let mut group = self.empty(grouped()).await;
         group.expect(Raise(1, Warning), Page, "for the first member").await?;
         self.expect_open(&group, true, "with one member")?;
         group.prepare([Raise(2, Warning), Clear(1)]).await?;
@@ -93,7 +97,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
 
     async fn a_digest_opens_and_closes(&self) -> Result<(), Breach> {
         let setup = Setup { policy: Policy::new().with_new_issues_per_minute(1), ..Setup::default() };
-        let mut digest = Incident::new(self.rig().await, setup);
+        let mut digest = self.empty(setup).await;
         digest.expect(Storm(3), Page, "for three issues at once").await?;
         self.expect_open(&digest, true, "with two issues above the limit")?;
         digest.prepare((1..=3).map(Clear)).await?;
@@ -101,7 +105,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     }
 
     async fn a_new_alert_pages(&self) -> Result<(), Breach> {
-        let mut alert = Incident::new(self.rig().await, Setup::default());
+        let mut alert = self.empty(Setup::default()).await;
         alert.expect(Raise(1, Warning), Page, "for the first episode").await?;
         alert.end()
     }
@@ -127,13 +131,13 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     async fn a_reminder_pages(&self) -> Result<(), Breach> {
         let settings = RouteSettings::new().with_repeat_interval(REPEAT);
         let mut alert = self.incident(with_route(settings)).await?;
-        alert.expect(AwaitReminder, Attention, "after the repeat_interval").await?;
+        alert.expect(AwaitReminder, Repetition, "after the repeat_interval").await?;
         alert.end()
     }
 
     async fn a_new_member_pages(&self) -> Result<(), Breach> {
         let mut group = self.incident(grouped()).await?;
-        group.expect(Raise(2, Warning), Attention, "without an acknowledgement").await?;
+        group.expect(Raise(2, Warning), Repetition, "without an acknowledgement").await?;
         group.prepare([Acknowledge]).await?;
         group.expect(Raise(3, Warning), Attention, "after an acknowledgement").await?;
         group.end()

@@ -296,5 +296,6 @@ async fn a_mock_without_pages_skips_their_rules_but_detects_a_dropped_event() {
     assert!(PAGER_RULES.iter().chain(&["a_listener_connects"]).all(|rule| report.skipped().contains(rule)), "{report}");
 
     let report = tests(&[Flaw::DropsNotices], true).report().await;
-    assert_eq!(report.broken(), PAGER_RULES[2..6], "{report}");
+    let expected = ["the_end_of_an_acknowledgement_pages", "a_new_member_pages", "a_severe_member_pages"];
+    assert_eq!(report.broken(), expected, "{report}");
 }
