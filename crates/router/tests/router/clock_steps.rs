@@ -15,7 +15,7 @@ use tidegate_testkit::TokioClock;
 use crate::acknowledgements::timeline;
 use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::isolation::after;
-use crate::listeners::{Channel, Mode, Service};
+use crate::mock_listener::{Channel, Mode, Service};
 use crate::mock_sink::MockSink;
 use crate::world::{LEVEL, Running, World, integration, resource, run, wait};
 

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::acknowledgements::{acknowledge, timeline};
 use crate::alerts::{alert, ending, submit};
-use crate::listeners::{Channel, Mode, Service};
+use crate::mock_listener::{Channel, Mode, Service};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, run, settle, wait};
 

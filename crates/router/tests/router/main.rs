@@ -41,6 +41,7 @@ mod logs;
 mod measuring;
 mod messages;
 mod mistakes;
+mod mock_listener;
 mod mock_sink;
 mod muted_rises;
 mod mutes;

@@ -8,7 +8,7 @@ use tidegate_sink::SinkErrorKind;
 
 use crate::alerts::{alert, ending, last, submit};
 use crate::feed::Feed;
-use crate::listeners::{Channel, Mode, Service};
+use crate::mock_listener::{Channel, Mode, Service};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
 

@@ -14,7 +14,7 @@ use tidegate_sink::{ResponseAction, SinkErrorKind};
 use tokio::time::{Instant, sleep_until};
 
 use super::search::pick;
-use crate::listeners::{Channel, Mode, Service};
+use crate::mock_listener::{Channel, Mode, Service};
 use crate::mock_sink::Response;
 use crate::world::{Running, World, run};
 

@@ -23,7 +23,7 @@ use super::schedule::{
     AlertIndex, Destination, Gossip, MINUTE, MUTE, Owner, POLL, ROUND, Response, Schedule, Step, Subject,
 };
 use super::service::Service;
-use crate::listeners::Mode;
+use crate::mock_listener::Mode;
 use crate::simulation::clock::{Round, RoundClock};
 use crate::simulation::search::in_simulated_time;
 use crate::world::{Running, World, resource, run};

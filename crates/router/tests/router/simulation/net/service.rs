@@ -10,7 +10,7 @@ use tidegate_sink::{Delivery, Keeps, Listener, Outcome, Probe, Profile, Reason, 
 
 use super::journal::{Answer, Call, Fact, Journal, issue_of, kind, name, needs_attention};
 use super::schedule::{AlertIndex, Behaviour, Destination, MINUTE, PAGER_INTERVAL, ROUND, ServiceKind};
-use crate::listeners::{self, Channel, Mode};
+use crate::mock_listener::{self, Channel, Mode};
 use crate::simulation::clock::RoundClock;
 
 const NAMES: [&str; 4] = ["first", "second", "third", "fourth"];
@@ -46,7 +46,7 @@ impl Service {
             ServiceKind::Email => profile.without_edits(),
             ServiceKind::Pager => profile.with_keeps(Keeps::Alerts).with_update_interval(ROUND * PAGER_INTERVAL),
         };
-        let mut channel = Channel::new(NAMES[name], &listeners::Service::new(Mode::Works), "guest");
+        let mut channel = Channel::new(NAMES[name], &mock_listener::Service::new(Mode::Works), "guest");
         channel.connection = NAMES[index];
         let state = State {
             behaviour: Behaviour::Accept,
