@@ -77,7 +77,7 @@ pub use self::{
     saved::notifications::{Notifications, load_notification, needs_recipient},
     saved::record::Record,
     saved::removed::RemovedIntegrations,
-    sink_issue::{DROPPED_EVENTS, dropped_events, failed_integration},
+    sink_issue::{DROPPED_EVENTS, dropped_events, failed_integration, listener_issue},
 };
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_base::{Clock, Random};
+use tidegate_delivery::listener_issue;
 use tidegate_detect::{Condition, IssueDetails, Ledger};
-use tidegate_event::{EpisodeId, IssueKey, Name, Origin, Resource, Severity};
+use tidegate_event::{EpisodeId, IssueKey, Name, Origin, Severity};
 use tidegate_sink::{DeliveryId, Listener, Sink};
 use tokio::runtime;
 use tokio::sync::{Notify, watch};
@@ -123,7 +124,7 @@ impl Running {
             Status::Working => Condition::cleared(format!("Integration {name} receives responses again.")),
             Status::Failing(why) => Condition::Met(unavailable(name, &why)),
         };
-        Some((issue_key(name), condition))
+        Some((listener_issue(name), condition))
     }
 }
 
@@ -252,7 +253,7 @@ impl Listeners {
             return None;
         }
         let running = issue.resource().part.as_ref().and_then(|name| self.running.get(self.keys.get(name)?));
-        let is_running = running.is_some_and(|running| issue_key(&running.integration) == plain(issue));
+        let is_running = running.is_some_and(|running| listener_issue(&running.integration) == plain(issue));
         let is_configured = issue.resource().part.as_ref().is_some_and(|name| integrations.contains(name));
         let is_kept = is_running || (is_takeover && !is_configured);
         (!is_kept).then(|| "The configuration of the connection has changed.".to_owned())
@@ -323,10 +324,6 @@ fn hash_tokens(listener: &dyn Listener) -> Option<u128> {
         let hash = DeliveryId::new(&before.unwrap_or_default().to_string(), &token.reveal().ok()?);
         Some(Some(hash.as_uuid().as_u128()))
     })?
-}
-
-pub(super) fn issue_key(integration: &Name) -> IssueKey {
-    IssueKey::new(LISTENER_UNAVAILABLE, Resource::new().with_part(integration.clone()))
 }
 
 fn unavailable(name: &Name, why: &str) -> IssueDetails {

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use super::additions::Added;
 use super::integrations::FormerAlerts;
 use super::storage::Reply;
-use super::{Engine, SourceState, integrations, listeners};
+use super::{Engine, SourceState, integrations};
 use crate::intake_queue::Input;
 use crate::{Integration, RouterError, RouterErrorKind};
 
@@ -124,7 +124,7 @@ impl Engine {
         for name in &changed {
             has_changed_listener |= self.listeners.update(name, self.integrations.get(name));
             self.issues.demand().set_selection(Some(name.clone()), self.integrations.metric_selection(name));
-            has_changed_listener |= self.issues.has_own(listeners::issue_key(name));
+            has_changed_listener |= self.issues.has_own(tidegate_delivery::listener_issue(name));
         }
         self.listeners.start_and_stop();
         for name in &changed {

@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueEvent, IssueKey, Resource};
+use tidegate_event::{IssueEvent, IssueKey};
 
 use super::{Path, Recipient};
-use crate::{LISTENER_UNAVAILABLE, later};
+use crate::{LISTENER_UNAVAILABLE, later, listener_issue};
 
 /// The time after an outage in which the listener can reconnect. It exceeds the listener's longest backoff.
 const RECONNECTION: Duration = Duration::from_mins(2);
@@ -49,18 +49,17 @@ impl Recipient<'_> {
     pub(super) fn follow_outage(&mut self, now: DateTime<Utc>) -> Option<IssueKey> {
         let before = self.state.outage;
         // An alert that waits at the start may be from an outage that has ended since.
-        let is_restored =
-            before == Outage::Unknown && self.lane.outbox.episodes(&self.listener_issue()).next().is_some();
+        let is_restored = before == Outage::Unknown
+            && self.lane.outbox.episodes(&listener_issue(self.integration.name())).next().is_some();
         self.state.outage = if is_restored { Outage::Ongoing } else { before }.next(self.is_down, now);
-        (before.holds() != self.state.outage.holds()).then(|| self.listener_issue())
+        (before.holds() != self.state.outage.holds()).then(|| listener_issue(self.integration.name()))
     }
 
     /// Returns whether the outage holds an issue. An alert that the destination has accepted still gets its updates.
     pub(super) fn is_held_by_outage(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> bool {
-        self.state.outage.holds() && issue.key == self.listener_issue() && !self.has_accepted(issue, path, now)
-    }
-
-    fn listener_issue(&self) -> IssueKey {
-        IssueKey::new(LISTENER_UNAVAILABLE, Resource::new().with_part(self.integration.name().clone()))
+        self.state.outage.holds()
+            && **issue.key.kind() == *LISTENER_UNAVAILABLE
+            && issue.key == listener_issue(self.integration.name())
+            && !self.has_accepted(issue, path, now)
     }
 }
