@@ -126,7 +126,8 @@ impl GroupedAlert {
         labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
     }
 
-    fn is_own(&self) -> bool {
+    /// Returns whether tidegate has opened it, and not another program.
+    pub fn is_own(&self) -> bool {
         self.labels.value("origin").is_some_and(|origin| &**origin == "tidegate")
     }
 

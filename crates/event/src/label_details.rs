@@ -2,7 +2,7 @@
 
 use crate::origin::BASE_LABELS;
 use crate::plain::{full, word};
-use crate::{IssueEvent, IssueKey, Labels, Name, text};
+use crate::{GroupedAlert, IssueEvent, IssueKey, Labels, Name, text};
 
 /// The longest name or value, in UTF-16 units.
 const TEXT: usize = 255;
@@ -41,8 +41,7 @@ impl IssueEvent {
 /// Returns the source labels with the values that routes see, or the shared labels of a group with a built-in alert.
 fn source_labels(issue: &IssueEvent) -> Labels {
     if let Some(group) = issue.key.group() {
-        let mut origins = group.alerts.iter().filter_map(|alert| alert.labels.value("origin"));
-        return if origins.any(|origin| &**origin == "tidegate") { group.labels.clone() } else { Labels::new() };
+        return if group.alerts.iter().any(GroupedAlert::is_own) { group.labels.clone() } else { Labels::new() };
     }
     let view = issue.label_view();
     let labels = issue.key.source_labels().iter();

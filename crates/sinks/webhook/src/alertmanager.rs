@@ -142,9 +142,8 @@ fn alerts(issue: &IssueEvent) -> Vec<Alert> {
 impl Alert {
     /// Converts an alert of `group`. If the group is closed, the alert is resolved: no later request would end it.
     fn new(alert: &GroupedAlert, group: &IssueEvent) -> Self {
-        let is_own = alert.labels.value("origin").is_some_and(|origin| &**origin == "tidegate");
         let mut annotations = Map::from(alert.annotations.clone());
-        if is_own {
+        if alert.is_own() {
             // Some consumers match the end of an alert by its summary, so that must not contain the measured value.
             let is_notification = alert.labels.value("notification").is_some();
             let summary = if is_notification { alert.summary.clone() } else { subject(&alert.labels) };
