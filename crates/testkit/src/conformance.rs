@@ -47,7 +47,11 @@ use self::failure::Failing;
 pub use self::failure::Failure;
 pub use self::report::{Report, Verdict};
 #[cfg(feature = "acceptance")]
-pub(crate) use self::{failure::all_texts, report::Rule, rules::rules};
+pub(crate) use self::{
+    failure::{all_texts, expect_no_secret},
+    report::Rule,
+    rules::rules,
+};
 use crate::attempts::Attempts;
 #[cfg(feature = "server")]
 use crate::server::Fault;
@@ -324,7 +328,7 @@ async fn send(sink: &impl Sink, event: &(impl Into<Event> + Clone), attempts: &m
 }
 
 /// Delivers the first event of an episode. It must be accepted.
-async fn send_first(sink: &impl Sink, issue: &IssueEvent) -> Result<Attempts, Breach> {
+pub(crate) async fn send_first(sink: &impl Sink, issue: &IssueEvent) -> Result<Attempts, Breach> {
     let mut attempts = Attempts::default();
     send(sink, issue, &mut attempts).await?;
     Ok(attempts)

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use futures::FutureExt as _;
 use http::StatusCode;
 use tidegate_event::IssueEvent;
-use tidegate_sink::{Listener, OpenAlert, Outcome, ResponseAction, Sink, SinkError};
+use tidegate_sink::{Listener, OpenAlert, ResponseAction, Sink, SinkError};
 use tokio::time::timeout;
 
-use super::{Attempts, Endpoint, IssueAction, Mock, Rig, SinkTests};
-use crate::conformance::{Breach, Report, Rule, Verdict, all_texts, broken, rules};
+use super::{Endpoint, IssueAction, Mock, Rig, SinkTests};
+use crate::conformance::{Breach, Report, Rule, Verdict, all_texts, broken, expect_no_secret, rules, send_first};
 use crate::server::{Fault, Point};
 use crate::{TestResponder, sample};
 
@@ -53,15 +53,11 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
 
     async fn session(&self) -> Result<Session<S, M, E>, Breach> {
         self.response()?;
-        let (rig, issue, mut attempts) = (self.rig().await, sample::issue(), Attempts::default());
+        let (rig, issue) = (self.rig().await, sample::issue());
         let Some(listener) = rig.listener() else {
             return broken("`Sink::listener` returns `None`; a wrapper must pass the listener on");
         };
-        if let other @ (Outcome::Rejected(_) | Outcome::Failed(_) | Outcome::Untouched) =
-            attempts.send(&rig, issue.clone()).await
-        {
-            return broken(format!("the alert was not accepted: {other:?}"));
-        }
+        let attempts = send_first(&rig, &issue).await?;
         let mut alert = OpenAlert::new(rig.profile().destination().clone(), issue.key.clone(), issue.episode);
         alert.receipt = attempts.receipt().cloned();
         let responder = TestResponder::new();
@@ -127,7 +123,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             session.responder.wait_for_connections(reconnected).await;
         };
         if let Err(error) = self.listen(&session, "`listen` has not returned", outage).await? {
-            self.expect_no_secret("the error of a lost connection", &all_texts(&error))?;
+            expect_no_secret(&self.secrets, "the error of a lost connection", &all_texts(&error))?;
         }
         server.inspect(|server| server.heal());
         let again = self.listen(&session, "", async {}).await.and_then(|result| result.or_else(ended));
@@ -139,7 +135,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         if self.secrets.is_empty() {
             return Err(Breach::Skipped("add the secrets of the sink with `with_secrets`"));
         }
-        self.expect_no_secret("the name of its connection", session.listener.connection())?;
+        expect_no_secret(&self.secrets, "the name of its connection", session.listener.connection())?;
         let Some(server) = session.rig.server.as_http() else { return Ok(()) };
         let statuses = [StatusCode::OK, StatusCode::BAD_REQUEST, StatusCode::UNAUTHORIZED, StatusCode::BAD_GATEWAY];
         for fault in statuses.map(Fault::Echo) {
@@ -150,17 +146,10 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             };
             let probe = session.listener.probe().await;
             let probe = probe.map_or_else(|error| all_texts(&error), |probe| format!("{probe:?}"));
-            self.expect_no_secret(&format!("{when}: its error"), &all_texts(&error))?;
-            self.expect_no_secret(&format!("{when}: its probe"), &probe)?;
+            expect_no_secret(&self.secrets, &format!("{when}: its error"), &all_texts(&error))?;
+            expect_no_secret(&self.secrets, &format!("{when}: its probe"), &probe)?;
         }
         Ok(())
-    }
-
-    fn expect_no_secret(&self, place: &str, text: &str) -> Result<(), Breach> {
-        match self.secrets.iter().position(|secret| !secret.is_empty() && text.contains(secret)) {
-            Some(index) => broken(format!("{place} contains secret {} of the given ones", index + 1)),
-            None => Ok(()),
-        }
     }
 }
 

@@ -95,8 +95,8 @@ pub async fn assert_faults(sink: &impl Sink, server: &Server, own: impl IntoIter
     ];
     for (number, (fault, kind, retry_after)) in (1..).zip(common.into_iter().chain(own)) {
         server.script([fault.clone()]);
-        // The router never repeats an event as a first attempt, so each fault gets another one.
         let first = server.received().len();
+        // The router never repeats an event as a first attempt, so each fault gets another one.
         let outcome = deliver(sink, &any_delivery(sink, number)).await;
         // A client may repeat a search whose connection was lost, as `HttpTransport` does.
         let is_search = server.received().get(first).is_some_and(|received| received.request.method().is_safe());

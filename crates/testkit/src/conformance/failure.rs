@@ -87,6 +87,14 @@ pub(crate) fn all_texts(error: &SinkError) -> String {
     sources.fold(format!("{error} {error:?} {error:#?}"), |text, error| format!("{text} {error} {error:?}"))
 }
 
+/// Checks that `text` has none of `secrets`. `place` names the text.
+pub(crate) fn expect_no_secret(secrets: &[String], place: &str, text: &str) -> Result<(), Breach> {
+    match secrets.iter().position(|secret| !secret.is_empty() && text.contains(secret)) {
+        Some(index) => broken(format!("{place} contains secret {} of the given ones", index + 1)),
+        None => Ok(()),
+    }
+}
+
 impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn nothing_tells_a_secret(&self) -> Result<(), Breach> {
         let Some(debug) = self.debug.filter(|_| !self.secrets.is_empty()) else {
@@ -104,9 +112,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
                 ("its errors", errors.iter().map(all_texts).collect()),
             ];
             for (place, text) in texts {
-                if let Some(index) = self.secrets.iter().position(|secret| text.contains(secret)) {
-                    return broken(format!("{place} contains secret {} of the given ones", index + 1));
-                }
+                expect_no_secret(&self.secrets, place, &text)?;
             }
         }
         Ok(())
